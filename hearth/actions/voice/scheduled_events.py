@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from typing import Any
 
 import msgspec
+from msgspec.structs import replace
 
 from hearth.core.commits import Entity
 from hearth.core.community.scheduled_events.events import ScheduledEventUpdate
@@ -55,13 +56,19 @@ async def commit_event(
     store_only: Sequence[Entity] = (),
     delete: Sequence[Entity] = (),
     drop_rsvps: bool = False,
+    is_skip: bool = False,
 ) -> ScheduledEvent:
     """Commit a changed event, and return the saved version.
 
     RSVPs to past occurrences are deleted. `drop_rsvps` deletes those to all occurrences.
+    `is_skip` keeps them for now, because a clock correction can bring a missed date back.
     """
-    after = with_due_time(before, after, scope.runtime.wall_ms())
-    if before.rule is not None and (drop_rsvps or after.start_ms != before.start_ms):
+    wall_ms = scope.runtime.wall_ms()
+    after = with_due_time(before, after, wall_ms)
+    has_advanced = after.start_ms != before.start_ms or before.skipped_at_ms is not None
+    if is_skip:
+        after = replace(after, due_ms=-wall_ms)
+    elif before.rule is not None and (drop_rsvps or has_advanced):
         rsvps = await scope.runtime.metadata.occurrence_attendances(after.id)
         first = first_id(after.start_ms)
         delete = [*delete, *(a for a in rsvps if drop_rsvps or a.occurrence_id < first)]

@@ -108,7 +108,9 @@ async def test_a_clock_ahead_erases_nothing_until_it_is_confirmed(
     )
     before = await run_jobs(app)
     await restart(app, monkeypatch, 400)
-    assert await run_jobs(app) == before
+    doubted = await run_jobs(app)
+    assert len(doubted["scheduled_events"]) == 1, "it has ended, but a correction reopens it"
+    assert doubted | {"scheduled_events": []} == before | {"scheduled_events": []}
     assert (await alerts(app)).keys() == {"expiry-clock"}
     await dispatch_operation(app.entry, OPERATIONS["confirm_clock"], OPERATOR, {})
     after = await run_jobs(app)

@@ -16,6 +16,8 @@ from hearth.core.community.scheduled_events.lifecycle import (
     is_missed,
     is_reminder_due,
     next_event_state,
+    undo_skip,
+    with_due_time,
 )
 from hearth.core.community.scheduled_events.models import ACTIVE, ScheduledEvent
 from hearth.core.community.scheduled_events.recurrence import current_occurrence
@@ -39,6 +41,9 @@ POLL_INTERVAL_S = 5.0
 
 REMINDER_BATCH_SIZE = 200
 
+MIN_CORRECTION_MS = 60_000
+"""The clocks of two leaders differ by less."""
+
 _DEFAULT_PREFERENCES = RecipientSettings()
 
 
@@ -46,6 +51,8 @@ _DEFAULT_PREFERENCES = RecipientSettings()
 async def advance_events(runtime: Runtime) -> None:
     """Advance every due event. A failure does not delay the others."""
     for event in await runtime.metadata.due_events(runtime.wall_ms(), runtime.jobs.partitions):
+        if event.skipped_at_ms is not None and not _is_due_after_skip(runtime, event):
+            continue
         params = {"guild_id": event.guild_id, "event_id": event.id}
         try:
             await dispatch(runtime, advance_event, SYSTEM, params)
@@ -60,16 +67,17 @@ async def advance_event(scope: GuildScope, event_id: int) -> None:
     """Start or end an event, send its reminders, or delete it after its retention period."""
     wall_ms, expiry_ms = scope.runtime.wall_ms(), scope.runtime.expiry_clock.now_ms()
     before = scope.snapshot.scheduled_events.get(event_id)
+    before = before or await scope.runtime.metadata.scheduled_event(event_id)
     if before is None:
-        ended = await scope.runtime.metadata.scheduled_event(event_id)
-        if ended is not None and ended.due_ms <= expiry_ms:
-            await scope.commit(delete=event_rows(ended))
         return
-    if is_missed(before, wall_ms) and not is_missed(before, expiry_ms + MAX_SKEW_MS):
-        return  # A wrong clock must not cancel upcoming events and drop their RSVPs.
+    before = await _review_skip(scope, before)
+    if not before.is_open:
+        if before.skipped_at_ms is None and before.due_ms <= expiry_ms:
+            await scope.commit(delete=event_rows(before))
+        return
     event = next_event_state(before, scope.snapshot, wall_ms)
     if event != before:
-        event = await commit_event(scope, before, event)
+        event = await commit_event(scope, before, event, is_skip=is_missed(before, wall_ms))
     # An event ends automatically only when its stage is empty.
     stage = scope.snapshot.stages.get(before.channel_id or 0)
     if stage is not None and stage.id == before.stage_id and event.status != ACTIVE:
@@ -79,6 +87,33 @@ async def advance_event(scope: GuildScope, event_id: int) -> None:
         if event.status == ACTIVE or wall_ms < current_occurrence(event).start_ms:
             await _send_reminders(scope, event)
         await commit_event(scope, event, replace(event, reminded=event.status))
+
+
+def _is_due_after_skip(runtime: Runtime, event: ScheduledEvent) -> bool:
+    """Return whether an event with a skipped date needs attention. Each poll lists all of them."""
+    wall_ms = runtime.wall_ms()
+    if _is_skip_wrong(runtime, event) or _is_skip_final(runtime, event):
+        return True
+    return with_due_time(None, event, wall_ms).due_ms <= wall_ms
+
+
+def _is_skip_wrong(runtime: Runtime, event: ScheduledEvent) -> bool:
+    at_ms = event.skipped_at_ms
+    return at_ms is not None and at_ms > runtime.wall_ms() + MIN_CORRECTION_MS
+
+
+def _is_skip_final(runtime: Runtime, event: ScheduledEvent) -> bool:
+    at_ms = event.skipped_at_ms
+    return at_ms is not None and at_ms + MAX_SKEW_MS <= runtime.expiry_clock.now_ms()
+
+
+async def _review_skip(scope: GuildScope, event: ScheduledEvent) -> ScheduledEvent:
+    """Bring back the dates that a wrong clock has skipped, or make a skip final."""
+    if _is_skip_wrong(scope.runtime, event):
+        return await commit_event(scope, event, undo_skip(event, scope.runtime.wall_ms()))
+    if _is_skip_final(scope.runtime, event):
+        return await commit_event(scope, event, event)
+    return event
 
 
 async def _send_reminders(scope: GuildScope, event: ScheduledEvent) -> None:

@@ -17,6 +17,7 @@ from hearth.core.community.scheduled_events.recurrence import (
     Occurrence,
     current_occurrence,
     iter_occurrences,
+    next_start,
 )
 from hearth.core.guilds.models import Snapshot
 
@@ -103,6 +104,18 @@ def next_event_state(event: ScheduledEvent, snapshot: Snapshot, wall_ms: int) ->
 def is_missed(event: ScheduledEvent, wall_ms: int) -> bool:
     """Return whether it is too late to start an event's next occurrence."""
     return event.status == SCHEDULED and wall_ms >= _start_deadline_ms(current_occurrence(event))
+
+
+def undo_skip(event: ScheduledEvent, wall_ms: int) -> ScheduledEvent:
+    """Return an event at its first date that isn't missed, after the clock was set back."""
+    length_ms = START_TIMEOUT_MS if event.end_ms is None else event.end_ms - event.start_ms
+    start_ms = event.start_ms
+    if event.rule is not None:
+        start_ms = min(start_ms, next_start(event.rule, wall_ms - length_ms) or start_ms)
+    if start_ms + length_ms <= wall_ms:
+        return event
+    event = _advance_to(event, Occurrence(start_ms, start_ms, None))
+    return replace(event, status=SCHEDULED, reminded=0)
 
 
 def is_reminder_due(event: ScheduledEvent, wall_ms: int) -> bool:

@@ -87,7 +87,12 @@ class ScheduledEvent(Struct, frozen=True, gc=False, kw_only=True):
     empty_since_ms: int | None = None
     """When an active event's channel became empty."""
     due_ms: int = 0
-    """When the scheduler must next handle this event."""
+    """When the scheduler must next handle this event. If negative, see `skipped_at_ms`."""
+
+    @property
+    def skipped_at_ms(self) -> int | None:
+        """When the scheduler passed over a missed date, while a wrong clock may be to blame."""
+        return -self.due_ms if self.due_ms < 0 else None
 
     @property
     def is_open(self) -> bool:
