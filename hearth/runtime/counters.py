@@ -52,6 +52,9 @@ RETRY_DELAY_S = 2.0
 REPORT_INTERVAL_S = 0.1
 """How often a leader adds its busy users' requests to their totals."""
 
+_SAVED_AT = "saved_at"
+"""The name of a row that holds the time of a save. Earlier versions skip unknown names."""
+
 _encode = msgspec.msgpack.encode
 _decode_rows = msgspec.msgpack.Decoder(list[tuple[str, CounterKey, CounterValue]]).decode
 
@@ -237,10 +240,14 @@ class PartitionCounters:
         partitions, clock = list(self._unloaded), self._clock
         values = await self._cache.get(self._group, [b"%d" % number for number in partitions])
         for partition, value in zip(partitions, values, strict=True):
-            for name, key, count in _decode_rows(value) if value else ():
+            rows = _decode_rows(value) if value else []
+            saved_at = max((count.ends for name, _, count in rows if name == _SAVED_AT), default=0)
+            # A clock that was set back since then must not prolong lockouts and slow mode.
+            wall = max(clock.wall(), saved_at)
+            for name, key, count in rows:
                 if name in self._tables and partition in self._unloaded:
                     now = clock.now()
-                    self._tables[name].merge(key, _shift(count, now - clock.wall()), now)
+                    self._tables[name].merge(key, _shift(count, now - wall), now)
                     self._keys.setdefault(partition, set()).add((name, key))
         self._unloaded.difference_update(partitions)
         if any(values):
@@ -277,6 +284,7 @@ class PartitionCounters:
         ]
         self._keys[partition] = {(name, key) for name, key, _ in rows}
         ends = max((count.ends for _, _, count in rows), default=wall)
+        rows.append((_SAVED_AT, 0, CounterValue(0, wall)))
         return CacheEntry(b"%d" % partition, _encode(rows), ends - wall)
 
 

@@ -31,6 +31,7 @@ from hearth.core.community.models import (
     JoinRequest,
     WelcomeSettings,
 )
+from hearth.core.cooldowns import cooldown_left_ms
 from hearth.core.errors import (
     BANNED,
     UNAUTHORIZED,
@@ -231,7 +232,8 @@ async def delete_my_join_request(scope: ApplicantScope) -> None:
 
 def _require_reapply_delay(scope: GuildScope, request: JoinRequest | None) -> None:
     rejected_ms = request.reviewed_at_ms if request and request.status == REJECTED else None
-    if rejected_ms is not None and scope.runtime.wall_ms() < rejected_ms + REAPPLY_DELAY_MS:
+    now_ms = scope.runtime.wall_ms()
+    if rejected_ms is not None and cooldown_left_ms(rejected_ms, REAPPLY_DELAY_MS, now_ms):
         text = "Your request was rejected. Try again a day after the rejection."
         raise invalid_form(((), "JOIN_REQUEST_REJECTED", text))
 

@@ -112,7 +112,8 @@ async def find_accounts(scope: OperatorScope, body: AccountSearchForm) -> Accoun
 
 
 def _build_row(runtime: Runtime, account: AccountSearchRow) -> AccountRow:
-    day = runtime.wall_ms() // DAY_MS if account.id in runtime.activity.visitors else account.day
+    today = runtime.wall_ms() // DAY_MS
+    day = today if account.id in runtime.activity.visitors else account.day
     return AccountRow(
         id=str(account.id),
         username=account.username,
@@ -121,7 +122,7 @@ def _build_row(runtime: Runtime, account: AccountSearchRow) -> AccountRow:
         state=ACCOUNT_STATES[account.disabled],
         operator=bool(account.operator),
         created_at=timestamp(created_ms(account.id)),
-        last_seen=None if day is None else day_to_date(day),
+        last_seen=None if day is None else day_to_date(min(day, today)),
         owner=user_object(runtime.user(account.owner_id)) if account.owner_id else None,
     )
 

@@ -33,7 +33,7 @@ from hearth.core.guilds.bans import (
 from hearth.core.guilds.events import GuildBanAdd, GuildBanRemove, GuildMemberRemove
 from hearth.core.guilds.members import Member
 from hearth.core.idempotency import Action
-from hearth.core.ids import first_id
+from hearth.core.ids import created_ms, first_id
 from hearth.core.messages.models import Message
 from hearth.core.messages.sweeps import MessageSweep
 from hearth.core.moderation.undo.models import ModeratorAction
@@ -49,6 +49,9 @@ from hearth.runtime.scopes import AuditDraft, GuildScope
 
 IN_FLIGHT_GRACE_MS = 5000
 """Also delete messages that were in flight at the time of the ban."""
+
+UNKNOWN_MEMBERSHIP_S = 86_400
+"""How far back a newcomer's messages are deleted if the time of the join is wrong."""
 
 
 @operation("GET", "/guilds/{guild_id}/bans", needs=P.BAN_MEMBERS, anywhere=True)
@@ -139,7 +142,9 @@ async def remove_with_messages(scope: GuildScope, members: list[Member], *, ban:
     if not members:
         return
     user_ids = [member.user_id for member in members]
-    seconds = (scope.runtime.wall_ms() - min(member.joined_at_ms for member in members)) // 1000 + 1
+    member_ms = scope.runtime.wall_ms() - min(member.joined_at_ms for member in members)
+    # A join in the future comes from a wrong clock, and says nothing about the first message.
+    seconds = member_ms // 1000 + 1 if member_ms >= 0 else UNKNOWN_MEMBERSHIP_S
     sweeps = _plan_sweeps(scope, user_ids, seconds)
     if ban:
         await _commit_bans(scope, user_ids, sweeps, seconds)
@@ -236,7 +241,9 @@ def _plan_sweeps(scope: GuildScope, user_ids: list[int], seconds: int) -> list[B
     if not seconds:
         return []
     now = scope.runtime.wall_ms()
-    oldest, newest = first_id(now - seconds * 1000), first_id(now + IN_FLIGHT_GRACE_MS)
+    latest_ms = max(now, created_ms(scope.runtime.ids.last))  # IDs can be ahead of the clock.
+    oldest = first_id(now - seconds * 1000)
+    newest = first_id(latest_ms + IN_FLIGHT_GRACE_MS)
     return [
         BanSweep(
             guild_id=scope.guild.id,

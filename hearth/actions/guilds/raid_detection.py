@@ -5,6 +5,7 @@ from contextlib import suppress
 
 from msgspec.structs import replace
 
+from hearth.core.cooldowns import cooldown_left_ms
 from hearth.core.errors import UNAUTHORIZED, ApiError
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.channels import TEXT_CHANNELS
@@ -57,7 +58,7 @@ def get_join_meter(scope: GuildScope) -> JoinMeter:
 def get_join_baseline(scope: GuildScope) -> JoinBaseline:
     """Return the guild's normal join rate, recomputed at most hourly."""
     meter, now = get_join_meter(scope), scope.runtime.wall_ms()
-    if meter.baseline is None or meter.baseline.wall_ms < now - HOUR_MS:
+    if meter.baseline is None or not cooldown_left_ms(meter.baseline.wall_ms, HOUR_MS, now):
         meter.baseline = measure_join_baseline(scan_join_times(scope.snapshot.members), now)
     return meter.baseline
 

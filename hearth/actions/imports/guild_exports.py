@@ -22,6 +22,7 @@ from hearth.actions.operator.operator_log import log_operator_action
 from hearth.actions.operator.provisioning import GuildSelector, find_guild_id
 from hearth.actions.users.auth import tickets
 from hearth.actions.users.auth.login import reauthenticate
+from hearth.core.cooldowns import cooldown_left_ms
 from hearth.core.errors import (
     MISSING_PERMISSIONS,
     ROUTE_NOT_FOUND,
@@ -133,10 +134,10 @@ async def create_guild_export(scope: GuildOwnerScope, body: GuildExportCreate) -
 
 def _cooldown_s(runtime: Runtime, last: GuildExport) -> float:
     """Return the remaining cooldown after an export. Failed exports have none."""
-    remaining_s = (
-        last.created_at_ms - runtime.wall_ms()
-    ) / 1000 + EXPORT_COOLDOWN_S / runtime.settings.scale
-    return 0 if last.status == FAILED else max(remaining_s, 0)
+    if last.status == FAILED:
+        return 0
+    period_ms = EXPORT_COOLDOWN_S * 1000 / runtime.settings.scale
+    return cooldown_left_ms(last.created_at_ms, period_ms, runtime.wall_ms()) / 1000
 
 
 @operation("GET", "/guild-exports/{ticket}", extension=True)

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from msgspec.structs import replace
 
 from hearth.actions.moderation.reports import my_report_object, optional_user_object
+from hearth.core.cooldowns import cooldown_left_ms
 from hearth.core.errors import (
     CASE_DECIDED,
     NO_APPEAL,
@@ -188,7 +189,9 @@ def _can_appeal(last: Appeal | None, wall_ms: int) -> bool:
     # After an accepted appeal, the ban stands only if someone has undone the decision.
     if last is None or last.state == ACCEPTED:
         return True
-    return last.decided_at_ms is not None and last.decided_at_ms + APPEAL_COOLDOWN_MS <= wall_ms
+    if last.decided_at_ms is None:
+        return False
+    return not cooldown_left_ms(last.decided_at_ms, APPEAL_COOLDOWN_MS, wall_ms)
 
 
 def my_appeal_object(appeal: Appeal) -> MyAppealObject:

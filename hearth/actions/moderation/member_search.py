@@ -143,7 +143,8 @@ async def get_last_active(scope: GuildScope, user_ids: Sequence[int]) -> dict[in
         user_id: today(runtime) for user_id in user_ids if is_recently_active(runtime, user_id)
     }
     days = await runtime.metadata.get_last_seen_days(user_ids) | present
-    return {user_id: day_to_date(day) for user_id, day in days.items()}
+    # A stored day never moves back, even if a wrong clock has put it in the future.
+    return {user_id: day_to_date(min(day, today(runtime))) for user_id, day in days.items()}
 
 
 async def filter_members(

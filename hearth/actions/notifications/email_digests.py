@@ -78,6 +78,8 @@ class MissedMessages(Struct, eq=False):
 
     messages: dict[int, int]
     next_check_ms: int
+    found_at_ms: int
+    """When the first one was found. It stands in for the time of an ID from the future."""
 
 
 class DigestContent(Struct, frozen=True):
@@ -175,8 +177,9 @@ class DigestSender:
             return
         missed = self.missed.get(user_id)
         if missed is None:
-            next_check_ms = created_ms(row.message_id) + DIGEST_DELAY_MS
-            missed = self.missed[user_id] = MissedMessages({}, next_check_ms)
+            now_ms = self._runtime.wall_ms()
+            next_check_ms = min(created_ms(row.message_id), now_ms) + DIGEST_DELAY_MS
+            missed = self.missed[user_id] = MissedMessages({}, next_check_ms, now_ms)
         missed.messages[row.message_id] = row.channel_id
         if len(missed.messages) > MAX_MISSED_MESSAGES:
             del missed.messages[min(missed.messages)]
@@ -212,7 +215,7 @@ class DigestSender:
         runtime, preferences = self._runtime, recipients.get_settings(user_id).preferences
         to = await confirmed_address(runtime, user_id)
         last = self._last.get(user_id) or await runtime.metadata.get_last_digest(user_id)
-        if last is not None:
+        if last is not None and not _is_from_abandoned_ids(runtime, last):
             for message_id in [item for item in missed.messages if item <= last.message_id]:
                 del missed.messages[message_id]
         account = await runtime.metadata.account(user_id)
@@ -221,11 +224,15 @@ class DigestSender:
             missed.messages.clear()
         if to is None or runtime.email.mailer is None or not missed.messages:
             return False
-        last_ms = 0 if last is None else last.sent_at_ms
+        now_ms = runtime.wall_ms()
+        last_ms = 0 if last is None or last.sent_at_ms > now_ms else last.sent_at_ms
         content = await self._collect_content(user_id, missed)
         if content is None or not content.sections:
             return False
-        times = [post.at_ms for post, _ in content.posts]
+        times = [
+            missed.found_at_ms if created_ms(post.id) > now_ms else post.at_ms
+            for post, _ in content.posts
+        ]
         missed.next_check_ms = digest_due_ms(min(times), max(times), last_ms, preferences)
         if missed.next_check_ms > runtime.wall_ms():
             return False
@@ -295,6 +302,11 @@ class DigestSender:
             content.sections.extend(part.sections)
             content.posts.extend(part.posts)
         return content
+
+
+def _is_from_abandoned_ids(runtime: Runtime, digest: Digest) -> bool:
+    """Return whether a digest covered future-dated messages, after which IDs have started over."""
+    return not runtime.has_peers and digest.message_id > runtime.ids.last
 
 
 # On a crash: the step only reads.

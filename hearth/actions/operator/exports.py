@@ -20,6 +20,7 @@ from hearth.actions.operator.export_files import (
 from hearth.actions.operator.operator_log import log_operator_action
 from hearth.actions.operator.provisioning import UserSelector, find_user
 from hearth.core.cluster.partitions import PartitionFilter
+from hearth.core.cooldowns import cooldown_left_ms
 from hearth.core.errors import ROUTE_NOT_FOUND, STORAGE_FULL, ApiError, rate_limited
 from hearth.core.ids import created_ms
 from hearth.core.operations import FileDownload, operation
@@ -76,7 +77,8 @@ async def create_harvest(scope: HumanScope) -> HarvestObject:
     now = runtime.wall_ms()
     last = await runtime.metadata.harvest(user_id)
     if last is not None and last.status != FAILED:
-        remaining_ms = last.created_at_ms + EXPORT_INTERVAL_MS / runtime.settings.scale - now
+        interval_ms = EXPORT_INTERVAL_MS / runtime.settings.scale
+        remaining_ms = cooldown_left_ms(last.created_at_ms, interval_ms, now)
         if remaining_ms > 0 or last.status == QUEUED:
             raise rate_limited(max(round(remaining_ms / 1000, 3), 1.0))
     harvest = Harvest(user_id=user_id, id=runtime.make_id(), created_at_ms=now)

@@ -98,6 +98,9 @@ class JoinMeter:
         """Count a join, and forget those that are older than an hour."""
         newcomers = self.newcomers
         newcomers.pop(user_id, None)
+        # After the clock is set back, these would all count as joins of the last minute.
+        while newcomers and newcomers[next(reversed(newcomers))].joined_ms > wall_ms + MINUTE_MS:
+            newcomers.popitem()
         newcomers[user_id] = Newcomer(wall_ms)
         while newcomers[oldest := next(iter(newcomers))].joined_ms <= wall_ms - HOUR_MS:
             del newcomers[oldest]

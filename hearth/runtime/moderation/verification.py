@@ -8,6 +8,7 @@ from hearth.core.community.verification_levels import (
     MIN_MEMBERSHIP_MS,
     VerificationRequirement,
 )
+from hearth.core.cooldowns import cooldown_left_ms
 from hearth.core.guilds.members import BYPASSES_VERIFICATION, Member
 from hearth.core.guilds.models import Snapshot
 from hearth.core.ids import created_ms
@@ -28,9 +29,12 @@ async def unmet_requirement(
     if runtime.email.is_enabled and not await runtime.sanctions.has_verified_email(member.user_id):
         return VerificationRequirement("email")
     now = runtime.wall_ms()
-    if level >= HIGH and (wait_ms := member.joined_at_ms + MIN_MEMBERSHIP_MS - now) > 0:
+    if level >= HIGH and (wait_ms := cooldown_left_ms(member.joined_at_ms, MIN_MEMBERSHIP_MS, now)):
         return VerificationRequirement("membership", wait_ms / 1000)
-    if level >= MEDIUM and (wait_ms := created_ms(member.user_id) + MIN_ACCOUNT_AGE_MS - now) > 0:
+    signed_up_ms = created_ms(member.user_id)
+    if signed_up_ms > now:  # IDs are ahead of the clock. The account is older than its membership.
+        signed_up_ms = min(signed_up_ms, member.joined_at_ms)
+    if level >= MEDIUM and (wait_ms := cooldown_left_ms(signed_up_ms, MIN_ACCOUNT_AGE_MS, now)):
         return VerificationRequirement("account_age", wait_ms / 1000)
     return None
 

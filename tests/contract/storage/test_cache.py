@@ -93,6 +93,14 @@ async def test_values_expire(cache: SharedCache) -> None:
     assert await cache.pop("g", b"a") is None
 
 
+async def test_a_clock_that_was_set_back_prolongs_no_count(cache: SharedCache) -> None:
+    ahead, corrected = Machine(cache, wall=1e9 + 7200), Machine(cache)
+    ahead.counters.uploads.use(7, 60, 100, 0)
+    assert await ahead.saved()
+    assert await corrected.saved()
+    assert corrected.counters.uploads.rows == ahead.counters.uploads.rows
+
+
 @pytest.mark.low_thresholds
 async def test_another_machine_continues_the_counts(cache: SharedCache) -> None:
     first, second = Machine(cache), Machine(cache, now=5000, wall=1e9 + 10)

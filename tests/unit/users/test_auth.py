@@ -66,6 +66,8 @@ def test_each_code_works_once() -> None:
     now = 1_800_000_000.0
     step = int(now) // PERIOD_S
     assert verify_code(SECRET, code_at(SECRET, step), now, after=step) is None
+    assert verify_code(SECRET, code_at(SECRET, step), now, after=step + 10) is None
+    assert verify_code(SECRET, code_at(SECRET, step), now, after=step + 240) == step, "wrong clock"
     assert verify_code(SECRET, code_at(SECRET, step - 1), now, after=step) is None
     assert verify_code(SECRET, code_at(SECRET, step + 1), now, after=step) == step + 1
 

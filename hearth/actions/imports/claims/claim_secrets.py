@@ -8,6 +8,7 @@ from msgspec.structs import replace
 from hearth.actions.guilds.invites import find_invite
 from hearth.actions.imports.authors import BOT_TOKEN_PURPOSE
 from hearth.actions.imports.claims.assignment import claim_error
+from hearth.core.cooldowns import cooldown_left_ms
 from hearth.core.encryption import keyed_hash, unseal
 from hearth.core.errors import ApiError
 from hearth.core.ids import MAX_ID
@@ -155,12 +156,10 @@ async def _store_secret(runtime: Runtime, author: ImportedAuthor, kind: str, has
         if kind != ADMIN_LINK:
             rows = await runtime.metadata.list_claim_secrets(author.id)
             last = next((row for row in rows if row.kind == kind), None)
-            if last is not None and now - last.made_at_ms < BACKOFF_RESET_MS:
+            if last is not None and cooldown_left_ms(last.made_at_ms, BACKOFF_RESET_MS, now):
                 sent_count = last.made
-                if (
-                    now - last.made_at_ms
-                    < RESEND_BACKOFF_MS[min(sent_count, len(RESEND_BACKOFF_MS)) - 1]
-                ):
+                backoff_ms = RESEND_BACKOFF_MS[min(sent_count, len(RESEND_BACKOFF_MS)) - 1]
+                if cooldown_left_ms(last.made_at_ms, backoff_ms, now):
                     raise too_soon_error()
             if not await try_consume_quota(
                 runtime, ("claim messages", author.guild_id, 0), MAX_HOURLY_PER_GUILD

@@ -11,6 +11,9 @@ PERIOD_S = 30
 DIGITS = 6
 MIN_SECRET_BYTES, MAX_SECRET_BYTES = 10, 64
 
+_MAX_STEPS_AHEAD = 10
+"""A used step that is further ahead comes from a wrong clock, and must not lock the user out."""
+
 
 def parse_secret(text: str) -> bytes | None:
     """Decode a Base32 secret, or return None if it is invalid."""
@@ -39,6 +42,8 @@ def verify_code(secret: bytes, code: str, wall: float, after: int = 0) -> int | 
     Store the step as the next `after`, so that no code works twice. `wall` is epoch seconds.
     """
     now = int(wall) // PERIOD_S
+    if after > now + _MAX_STEPS_AHEAD:
+        after = 0
     matched_step: int | None = None
     for step in (now - 1, now, now + 1):
         # Compare every code, so that the time taken reveals nothing.

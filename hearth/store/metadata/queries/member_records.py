@@ -19,7 +19,7 @@ JOIN_SOURCES = Table(JoinSource, "arrivals", ["guild_id", "user_id"])
 FORMER_NAMES = Table(FormerName, "former_names", ["guild_id", "user_id", "name"])
 MEMBER_FLAGS = Table(MemberFlag, "member_flags", ["guild_id", "user_id"])
 MODERATOR_NOTES = Table(ModeratorNote, "moderator_notes", ids=["id"])
-LAST_SEEN = Table(LastSeen, "visits", ["user_id"], parents=[("users", "user_id")])
+LAST_SEEN = Table(LastSeen, "visits", ["user_id"], parents=[("users", "user_id")], monotonic="day")
 
 MEMBER_RECORD_TABLES = (JOIN_SOURCES, FORMER_NAMES, MEMBER_FLAGS, MODERATOR_NOTES, LAST_SEEN)
 

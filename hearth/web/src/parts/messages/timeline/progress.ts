@@ -34,7 +34,8 @@ export function visibleRows(timeline: Element): HTMLElement[] {
  */
 export function trackProgress(channel: Channel, { maySkip = false } = {}): (visible: Id[]) => Id | undefined {
   const newestAtStart = channel.last_message_id ?? "0";
-  const hadTimeFor = (id: Id) => compare(id, newestAtStart) <= 0 || serverNow() - createdMs(id) > REACTION_TIME_MS;
+  // IDs stay ahead of a clock that was set back, and then don't tell when a message arrived.
+  const hadTimeFor = (id: Id) => compare(id, newestAtStart) <= 0 || Math.abs(serverNow() - createdMs(id)) > REACTION_TIME_MS;
   const shown = new Set<Id>();
   let seen: Id | undefined;
   return (visible) => {

@@ -94,3 +94,10 @@ test.each([
   for (const key of ["ArrowRight", " ", "d"]) target.dispatchEvent(new KeyboardEvent("keydown", { key }));
   expect(commands.join(" ")).toBe(expected);
 });
+
+test("a message whose ID is ahead of the clock can be read", () => {
+  const seen = open([M3]);
+  const id = idAt(Math.floor(serverNow()) + 7_200_000);
+  receive("MESSAGE_CREATE", message(id));
+  expect(seen([M3, id])).toBe(id);
+});
