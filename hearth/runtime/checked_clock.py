@@ -89,3 +89,8 @@ def estimate_wall(clock: Clock) -> float | None:
     if isinstance(clock, CheckedClock) and clock.is_estimating:
         return clock.wall()
     return None
+
+
+def get_system_clock(clock: Clock) -> Clock:
+    """Return the unchecked clock. Certificates are dated by it, so they must be judged by it."""
+    return clock.system if isinstance(clock, CheckedClock) else clock

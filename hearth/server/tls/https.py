@@ -13,6 +13,7 @@ from hearth.net.rest.https_redirect import PlainHttpApp
 from hearth.net.rest.trust_page import CA_FILE, TRUST_PATH, TrustPage
 from hearth.net.tls.certificate import CERTIFICATE_ALERT, ServerCertificate
 from hearth.net.tls.challenges import ChallengeResponder
+from hearth.runtime.checked_clock import get_system_clock
 from hearth.runtime.periodic import supervise
 from hearth.runtime.runtime import Runtime
 from hearth.server.tls.plain_http import PlainHttpListeners
@@ -84,7 +85,7 @@ class HttpsManager:
                     await self.ports.open_when_free(address)
         ports = (node or self).ports
         issuer = (
-            LocalIssuer(config, runtime.clock)
+            LocalIssuer(config, get_system_clock(runtime.clock))
             if config.tls.uses_local_ca
             else AcmeIssuer(
                 config, node or self._challenges, has_http=lambda: bool(ports.listeners)
@@ -129,7 +130,8 @@ async def _watch_expiry(runtime: Runtime, certificate: ServerCertificate) -> Non
 
     async def check() -> None:
         validity = certificate.validity
-        text = None if validity is None else validity.describe_problem(runtime.clock.wall())
+        wall = get_system_clock(runtime.clock).wall()
+        text = None if validity is None else validity.describe_problem(wall)
         if text is None:
             await clear_alert(runtime, CERTIFICATE_ALERT)
         else:

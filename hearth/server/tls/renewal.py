@@ -24,6 +24,7 @@ from hearth.net.tls.renewal import (
     retry_delay,
 )
 from hearth.net.tls.validity import Validity
+from hearth.runtime.checked_clock import get_system_clock
 from hearth.runtime.periodic import Backoff, supervise
 from hearth.runtime.runtime import Runtime
 from hearth.server.tls.issuers import AcmeIssuer, IssuanceError, LocalIssuer
@@ -69,7 +70,7 @@ class CertificateRenewer:
     ) -> None:
         self._data, self._hosts = config.server.data, config.tls.hosts
         self._runtime, self._issuer, self._reload = runtime, issuer, reload
-        self._now, self._wall = runtime.clock.now, runtime.clock.wall
+        self._now, self._wall = runtime.clock.now, get_system_clock(runtime.clock).wall
         self._clock_offset_s = self._wall() - self._now()
         self._certificate = self._read()
         self._window: tuple[float, float] | None = None
