@@ -139,6 +139,9 @@ def open_upload_parts(
         return None
     path = config.server.data / "parts"
     reserve_bytes = config.storage.reserve_bytes
+    if config.storage.files != DISK:
+        # This disk isn't sized for files, and abandoned uploads must not stop all messages.
+        reserve_bytes *= 2
     return DiskBlobStore(path, wall=wall, reserve_bytes=reserve_bytes, temp_dir=temp_dir)
 
 

@@ -1,0 +1,28 @@
+"""The local store for parts of uploads."""
+
+import time
+from pathlib import Path
+
+import pytest
+
+from hearth.config import Config
+from hearth.config.sections import ServerConfig, StorageConfig
+from hearth.core.ports.errors import StorageFullError
+from hearth.server.storage.files import open_upload_parts
+from hearth.store.files import disk
+from tests.support.contract.blobs import put
+
+
+async def test_a_server_with_a_bucket_refuses_parts_before_messages(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    storage = StorageConfig(files="s3://bucket", reserve_bytes=1000)
+    config = Config(server=ServerConfig(data=tmp_path), storage=storage)
+    parts = open_upload_parts(config, time.time)
+    assert parts is not None
+    monkeypatch.setattr(disk, "free_bytes", lambda _: 2000)
+    await put(parts, b"a")
+    monkeypatch.setattr(disk, "free_bytes", lambda _: 1999)
+    with pytest.raises(StorageFullError):
+        await put(parts, b"b")
+    await parts.close()
