@@ -29,6 +29,7 @@ from hearth.core.operations import OPERATOR
 from hearth.core.operator.models import OperatorLogEntry
 from hearth.core.operator.stamps import FOREIGN_STAMP, KEYSPACE_STAMPS, STAMP_MARKER
 from hearth.core.users.models import User
+from hearth.runtime.checked_clock import get_system_clock
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.stamps import HISTORY_SIZE, StampLedger, StoreGuard
@@ -90,8 +91,7 @@ async def serve(provider: FakeS3, data: Path) -> AsyncGenerator[Runtime]:
 
 
 def wait(runtime: Runtime, seconds: float) -> None:
-    assert isinstance(runtime.clock, ShiftedClock)
-    runtime.clock.shift_s += seconds
+    get_system_clock(runtime.clock).shift_s += seconds
 
 
 def alerts(runtime: Runtime) -> list[str]:

@@ -3,6 +3,7 @@
 import ast
 import io
 import random
+import re
 import struct
 from typing import get_args
 
@@ -173,7 +174,7 @@ def test_only_known_code_stores_bytes_as_they_are():
         file.relative_to(root).as_posix()
         for layer in ("actions", "net", "runtime", "server", "commands")
         for file in (root / layer).rglob("*.py")
-        if "blobs.put(" in (source := file.read_text())
+        if re.search(r"(blobs|parts)\.put\(", source := file.read_text())
         or (
             "assets import" in source
             and any(
@@ -185,7 +186,7 @@ def test_only_known_code_stores_bytes_as_they_are():
     assert found == {
         "actions/messages/files/assets.py",  # Defines `store_blob`.
         "actions/messages/expressions/emojis.py",  # Moves the emojis of early versions unchanged.
-        "actions/messages/files/resumable_uploads.py",  # Encrypted parts, never served.
+        "actions/messages/files/upload_parts.py",  # Encrypted parts, never served.
         "actions/messages/indexing/snapshots.py",  # Encrypted search indexes.
         "actions/voice/soundboard.py",  # MP3, Ogg and WAV only.
         "actions/webhooks/avatars.py",  # A smaller copy of a cleaned image.
