@@ -147,6 +147,12 @@ def test_repeated_texts_are_spam_for_half_a_minute() -> None:
     assert not any(signs(recent, post("good night", channel=i)) for i in range(4))
 
 
+def test_texts_from_before_the_clock_was_set_back_are_forgotten() -> None:
+    recent = SpamDetector()
+    signs(recent, post("hi", at_ms=1000 * WINDOW_MS))
+    assert not any(signs(recent, post("hi", at_ms=i * WINDOW_MS)) for i in range(5))
+
+
 def test_weak_signs_of_spam_count_in_pairs() -> None:
     new = first_id(NOW_MS - 1000)
     assert signs(SpamDetector(), post("https://a.test", author=new)) == ()

@@ -106,8 +106,9 @@ class SpamDetector:
     def _record(self, post: AutomodPost, folded: str) -> deque[int]:
         """Return the channels in which the author has just sent this text, this one included."""
         order = self._order
+        # Posts lie in the future after the clock is set back.
         while order and (
-            order[0][0] <= post.wall_ms - WINDOW_MS or len(order) >= MAX_TRACKED_MESSAGES
+            abs(post.wall_ms - order[0][0]) >= WINDOW_MS or len(order) >= MAX_TRACKED_MESSAGES
         ):
             _, old = order.popleft()
             self._channels[old].popleft()
@@ -127,6 +128,6 @@ class SpamDetector:
         if not (count and raids) or post.wall_ms - post.joined_at_ms >= NEW_ACCOUNT_AGE_MS:
             return ()
         self._mentions.append((post.wall_ms, post.author_id, count))
-        recent = [mention for mention in self._mentions if mention[0] > post.wall_ms - WINDOW_MS]
+        recent = [entry for entry in self._mentions if abs(post.wall_ms - entry[0]) < WINDOW_MS]
         authors, total = {entry[1] for entry in recent}, sum(entry[2] for entry in recent)
         return ("mention_raid",) if len(authors) >= RAID_AUTHORS and total >= RAID_MENTIONS else ()
