@@ -37,6 +37,14 @@ class ExpiryClock:
         """Return the latest time so far, even if the system clock has been set back."""
         return max(self._base_ms, self.now_ms())
 
+    def latest_ms(self) -> int:
+        """Return the latest time that it can be, even if the system clock is behind."""
+        return max(self._wall_ms(), self.reached_ms())
+
+    def is_postdated(self, expires_at_ms: int, lifetime_ms: int) -> bool:
+        """Return whether only a wrong clock explains a deadline. One more lifetime is tolerated."""
+        return expires_at_ms > self.latest_ms() + 2 * lifetime_ms
+
     def skew_ms(self) -> int:
         """Return how far the system clock is ahead. It is behind if this is negative."""
         return self._wall_ms() - self.reached_ms()

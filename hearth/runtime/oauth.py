@@ -7,6 +7,8 @@ from hearth.core.operations import BearerGrant, Principal
 from hearth.core.users.auth.models import ACTIVE
 from hearth.runtime.runtime import Runtime
 
+ACCESS_TOKEN_TTL_S = 604_800
+
 
 def hash_secret(secret: str) -> bytes:
     """Return the stored form of a code or token."""
@@ -33,7 +35,7 @@ async def user_principal(
 async def authenticate_bearer(runtime: Runtime, access_token: str) -> Principal | None:
     """Return the user for whom an application calls with this token; None if it is invalid."""
     token = await runtime.metadata.get_access_token(hash_secret(access_token))
-    if token is None or token.expires_at_ms <= runtime.wall_ms():
+    if token is None or runtime.has_expired(token.expires_at_ms, ACCESS_TOKEN_TTL_S):
         return None
     application = await runtime.applications.find(token.application_id)
     if application is None:

@@ -302,6 +302,12 @@ class Runtime:
         """Return the time in epoch milliseconds."""
         return int(self.clock.wall() * 1000)
 
+    def has_expired(self, expires_at_ms: int, lifetime_s: int) -> bool:
+        """Return whether a credential has expired, or was issued while the clock was ahead."""
+        if expires_at_ms <= self.wall_ms():
+            return True
+        return self.expiry_clock.is_postdated(expires_at_ms, lifetime_s * 1000)
+
     def make_id(self) -> int:
         """Return a new snowflake."""
         return self.ids.generate(self.wall_ms())

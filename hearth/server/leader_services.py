@@ -8,7 +8,7 @@ from functools import partial
 from pathlib import Path
 
 from hearth.actions.imports.tasks import stop_import_tasks
-from hearth.actions.users.auth.one_time_links import create_one_time_link
+from hearth.actions.users.auth.one_time_links import create_one_time_link, is_link_expired
 from hearth.core.cluster.status import ClusterStatus
 from hearth.core.errors import ApiError
 from hearth.core.messages.log import LogHealth
@@ -134,7 +134,7 @@ class LeaderServices:
         if await runtime.metadata.has_accounts():
             return None
         links = await runtime.metadata.one_time_links("claim")
-        if any(link.expires_at_ms > runtime.wall_ms() for link in links):
+        if not all(is_link_expired(runtime, link) for link in links):
             return None
         try:
             return await create_one_time_link(runtime, "claim")

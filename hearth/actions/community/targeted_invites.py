@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from msgspec.structs import replace
 
 from hearth.actions.guilds.invite_targets import TARGETS_FIELD, read_targets, require_accounts
-from hearth.actions.guilds.invites import InviteScope
+from hearth.actions.guilds.invites import InviteScope, is_invite_expired
 from hearth.actions.guilds.roles import check_role_change
 from hearth.core.community.models import InviteTargets
 from hearth.core.errors import (
@@ -179,7 +179,7 @@ async def _require_editable(scope: InviteScope, code: str) -> Invite:
 
 async def _require_invite(scope: InviteScope, code: str) -> Invite:
     invite = await scope.runtime.metadata.invite(code)
-    if invite is None or invite.is_expired(scope.runtime.wall_ms()):
+    if invite is None or is_invite_expired(scope.runtime, invite):
         raise ApiError(UNKNOWN_INVITE)
     if not scope.can_view(invite.channel_id):
         raise missing_permissions(P.VIEW_CHANNEL, MISSING_ACCESS)

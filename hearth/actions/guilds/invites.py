@@ -114,10 +114,21 @@ class InviteeScope(GuildScope):
         return 0 if self.member is None else super().permissions_in(channel)
 
 
+def is_invite_expired(runtime: Runtime, invite: Invite) -> bool:
+    """Return whether an invite has expired, is used up, or has a deadline from a wrong clock."""
+    return _is_expired_at(runtime, invite, runtime.wall_ms())
+
+
+def _is_expired_at(runtime: Runtime, invite: Invite, now_ms: int) -> bool:
+    if invite.is_expired(now_ms):
+        return True
+    return runtime.expiry_clock.is_postdated(invite.expires_at_ms or 0, invite.max_age_s * 1000)
+
+
 async def _replay_invite(scope: GuildScope, code: str, body: object) -> InviteObject | None:
     """Return the invite that an earlier attempt has created, if it still works."""
     invite = await scope.runtime.metadata.invite(code)
-    if invite is None or invite.is_expired(scope.runtime.wall_ms()):
+    if invite is None or is_invite_expired(scope.runtime, invite):
         return None
     return await _render_for_member(scope, invite)
 
@@ -143,7 +154,7 @@ async def create_channel_invite(scope: ChannelScope, body: InviteCreateForm) -> 
     now = runtime.wall_ms()
     existing = await runtime.metadata.guild_invites(guild.id)
     # Each new invite deletes the expired ones.
-    expired = [invite for invite in existing if invite.is_expired(now)]
+    expired = [invite for invite in existing if is_invite_expired(runtime, invite)]
     invite = Invite(
         code="".join(secrets.choice(CODE_ALPHABET) for _ in range(CODE_LENGTH)),
         guild_id=guild.id,
@@ -168,9 +179,10 @@ async def create_channel_invite(scope: ChannelScope, body: InviteCreateForm) -> 
                 return await _render_for_member(scope, other)
     if len(existing) - len(expired) >= MAX_GUILD_INVITES:
         raise ApiError(MAX_INVITES)
+    erase_ms = runtime.expiry_clock.now_ms()
     await scope.commit(
         save=[invite],
-        delete=[old for old in expired if old.is_expired(runtime.expiry_clock.now_ms())],
+        delete=[old for old in expired if _is_expired_at(runtime, old, erase_ms)],
         store_only=[] if targets is None else [targets],
         audit=[AuditDraft(AuditAction.INVITE_CREATE, None, _audit_changes(None, invite))],
         events=[InviteCreate(invite)],
@@ -354,7 +366,7 @@ async def find_invite(runtime: Runtime, code: str) -> tuple[Invite, Snapshot, Va
         )
         return landing, snapshot, resolved
     if (
-        resolved.is_expired(runtime.wall_ms())
+        is_invite_expired(runtime, resolved)
         or resolved.channel_id not in snapshot.channels
         or await is_invite_paused(runtime, snapshot, resolved)
     ):
@@ -449,7 +461,6 @@ async def invite_revoke(scope: InviteScope, code: str) -> InviteObject:
 
 async def _load_active_invites(scope: GuildScope) -> list[Invite]:
     """Return the guild's invites whose channel exists. An invite may be newer than the snapshot."""
-    now = scope.runtime.wall_ms()
     existing = await scope.runtime.metadata.guild_invites(scope.guild.id)
     inviters = {invite.inviter_id for invite in existing if invite.inviter_id is not None}
     await scope.runtime.load_users(inviters)
@@ -457,7 +468,7 @@ async def _load_active_invites(scope: GuildScope) -> list[Invite]:
     return [
         invite
         for invite in existing
-        if not invite.is_expired(now) and invite.channel_id in channels
+        if not is_invite_expired(scope.runtime, invite) and invite.channel_id in channels
     ]
 
 

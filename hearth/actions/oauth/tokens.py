@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from hearth.actions.bots.request_log import log_failure
 from hearth.actions.oauth.authorizations import revoke_authorization
-from hearth.actions.oauth.authorize import extend_authorization
+from hearth.actions.oauth.authorize import CODE_TTL_MS, extend_authorization
 from hearth.actions.oauth.clients import authenticate_client, invalid_client_error, oauth_error
 from hearth.actions.oauth.incoming_webhooks import grant_webhook, webhook_step
 from hearth.actions.oauth.installs import install_in_guild, install_step
@@ -35,12 +35,10 @@ from hearth.core.ports.errors import ConflictError
 from hearth.core.rate_limits import Rate
 from hearth.core.users.models import Application
 from hearth.runtime.dispatch import dispatch
-from hearth.runtime.oauth import hash_secret, is_active, user_principal
+from hearth.runtime.oauth import ACCESS_TOKEN_TTL_S, hash_secret, is_active, user_principal
 from hearth.runtime.outbox import Step
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import PublicScope, SystemUserScope
-
-ACCESS_TOKEN_TTL_S = 604_800
 
 MAX_TOKENS = 50
 """Maximum number of tokens per user and application. New tokens evict the oldest."""
@@ -283,7 +281,7 @@ async def _consume_code(
     code = await runtime.metadata.get_authorization_code(hash)
     if code is not None and code.used:
         await runtime.write([], [token for token in tokens if token.code_hash == hash])
-    if code is None or code.used or code.expires_at_ms <= runtime.wall_ms():
+    if code is None or code.used or runtime.has_expired(code.expires_at_ms, CODE_TTL_MS // 1000):
         raise oauth_error("invalid_grant", _BAD_CODE)
     return replace(code, used=True)
 

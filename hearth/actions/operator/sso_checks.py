@@ -40,6 +40,7 @@ from hearth.core.users.auth.login_methods import RESTORED, IdentityChange, SsoId
 from hearth.core.users.auth.models import ACTIVE, DELETED, SUSPENDED, Account
 from hearth.core.users.auth.ports import SsoProfile, SsoProviderError, SsoRejection
 from hearth.core.users.auth.sso_policy import DEFAULT_RECHECK_S
+from hearth.runtime.expiry_clock import MAX_SKEW_MS
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import OperatorScope, SystemUserScope
 
@@ -353,10 +354,14 @@ class _ProviderCheck:
         """Start the grace period if necessary, and return whether it still runs."""
         clock, since_ms = self._runtime.expiry_clock, identity.unconfirmed_since_ms
         # A system clock that is behind, or was ahead, must not decide the deadline.
-        latest_ms = max(self._runtime.wall_ms(), clock.reached_ms())
+        latest_ms = clock.latest_ms()
         if since_ms is None or since_ms > latest_ms:
             await self._save(identity, replace(identity, unconfirmed_since_ms=latest_ms))
-        return since_ms is None or clock.now_ms() < since_ms + grace_ms
+            return True
+        # If the period began after a long downtime, the expiry clock may need months to get there.
+        began_after_jump = since_ms > clock.reached_ms() + MAX_SKEW_MS
+        now_ms = self._runtime.wall_ms() if began_after_jump else clock.now_ms()
+        return now_ms < since_ms + grace_ms
 
     async def _sync(self, identity: SsoIdentity, groups: tuple[str, ...] | None) -> None:
         if groups is not None:

@@ -192,7 +192,7 @@ async def verify_email(scope: PublicScope, body: VerifyEmailForm) -> VerifiedEma
     if payload is None:
         raise ApiError(INVALID_LINK)
     user_id, until, hash_prefix = payload.decode().split()
-    if int(until) <= scope.runtime.clock.wall():
+    if scope.runtime.has_expired(int(until) * 1000, CONFIRMATION_TTL_HOURS * 3600):
         # An expired link confirms nothing, but it still reports an earlier success.
         row = await scope.runtime.metadata.get_email_address(int(user_id))
         if mark_confirmed(scope.runtime, row, hash_prefix) is not None:

@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from hearth.core.encryption import keyed_hash, unseal
 from hearth.core.errors import ApiError
 from hearth.core.i18n.texts import AccountEmailTexts, Translations
-from hearth.core.notifications.email.models import QueuedEmail
+from hearth.core.notifications.email.models import MAX_EMAIL_DELAY_MS, QueuedEmail
 from hearth.core.notifications.email.ports import OutgoingEmail
 from hearth.core.notifications.email.templates import brand_email, render_account_email
 from hearth.core.operations import SYSTEM, operation
@@ -154,7 +154,7 @@ async def _send_email(runtime: Runtime, row: QueuedEmail) -> bool:
         delay_s = max(
             sent.wait_s, min(INITIAL_RETRY_DELAY_S * 2 ** min(row.tries, 10), MAX_RETRY_DELAY_S)
         )
-        due = runtime.wall_ms() + int(delay_s * 1000)
+        due = runtime.wall_ms() + min(int(delay_s * 1000), MAX_EMAIL_DELAY_MS)
         await runtime.write([replace(row, due_at_ms=due, tries=row.tries + 1)])
         return False
     done.add(row.id)

@@ -198,6 +198,9 @@ class FileRoutes:
             runtime.settings.key, runtime.clock.wall(), signed_path, *signature
         ):
             raise ApiError(ROUTE_NOT_FOUND)
+        until_s, since_s = int(query["ex"], 16), int(query["is"], 16)
+        if runtime.has_expired(until_s * 1000, until_s - since_s):  # The clock may have been ahead.
+            raise ApiError(ROUTE_NOT_FOUND)
         return await self._serve_file(request, file, query)
 
     async def _serve_file(

@@ -16,7 +16,11 @@ from aiohttp import web
 from msgspec import Meta, Struct
 from msgspec.structs import replace
 
-from hearth.actions.users.auth.one_time_links import create_one_time_link, require_one_time_link
+from hearth.actions.users.auth.one_time_links import (
+    create_one_time_link,
+    is_link_expired,
+    require_one_time_link,
+)
 from hearth.config import Config
 from hearth.config.container import has_published_ports
 from hearth.config.derived import SETUP_CHOICE_FILE
@@ -232,7 +236,7 @@ class SetupPage:
             if await self._has_ended():
                 ended.set()
                 return
-            has_expired = all(link.expires_at_ms <= runtime.wall_ms() for link in links)
+            has_expired = all(is_link_expired(runtime, link) for link in links)
             if has_expired and runtime.clock.now() >= self._retry_code_at:
                 await self._issue_code()
 

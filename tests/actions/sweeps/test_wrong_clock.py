@@ -3,27 +3,34 @@
 Each feature is a generator with three parts: before the wrong boot, during it, and after it.
 """
 
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Awaitable, Callable
 
 import pytest
 
 from hearth.actions.community.scheduled_events.scheduler import advance_events
 from hearth.actions.operator.expiry_alerts import update_expiry_alerts
+from hearth.actions.users.auth import tickets
+from hearth.actions.users.auth.one_time_links import create_one_time_link, require_one_time_link
+from hearth.actions.users.email_queue import send_due_emails
 from hearth.actions.users.last_seen import flush_last_seen, today
 from hearth.core.community.scheduled_events.models import COMPLETED, SCHEDULED
+from hearth.core.errors import ApiError
 from hearth.core.ids import created_ms
 from hearth.core.serialization import timestamp
 from hearth.runtime.checked_clock import CheckedClock
 from hearth.runtime.expiry_clock import ExpiryClock
-from tests.support.actions.accounts import call_with_token, operate, register
+from tests.support.actions import oauth
+from tests.support.actions.accounts import PASSWORD, call_with_token, operate, register
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, AppHarness, FakeClock
 from tests.support.actions.digests import DigestEnv, post
+from tests.support.actions.email import ADDRESS, box
 from tests.support.actions.onboarding import call_in_guild, create_invite
 from tests.support.actions.retention import texts
 from tests.support.actions.scheduled_events import DAY, HOUR, START, plan, time
 from tests.support.actions.undo import send_message
+from tests.support.services.smtp import Mailbox
 
-__all__ = ["post"]
+__all__ = ["box", "post"]
 
 YEAR = 365 * DAY
 
@@ -182,6 +189,74 @@ async def test_dates_that_a_clock_a_year_ahead_has_skipped_come_back(app: AppHar
         await machine.boot(shift_s)
         await anext(steps, None)
     assert len((await app.snapshot()).scheduled_events) == 2
+
+
+Check = Callable[[], Awaitable[bool]]
+
+
+async def succeeds(call: Awaitable[object]) -> bool:
+    try:
+        await call
+    except ApiError:
+        return False
+    return True
+
+
+async def invite(app: AppHarness) -> Check:
+    code = await create_invite(app, max_age=DAY)
+    return lambda: succeeds(app.call("invite_resolve", CAT, code=code))
+
+
+async def reset_link(app: AppHarness) -> Check:
+    code = (await create_one_time_link(app.leader, "reset", CAT)).partition("=")[2]
+    return lambda: succeeds(require_one_time_link(app.leader, code, "reset"))
+
+
+async def ticket(app: AppHarness) -> Check:
+    text = tickets.issue(app.leader, "test", 1, 600)
+
+    async def check() -> bool:
+        return tickets.read(app.leader, "test", text, int) == 1
+
+    return check
+
+
+async def access_token(app: AppHarness) -> Check:
+    await oauth.create_application(app)
+    tokens = await oauth.obtain_tokens(app, CAT, "identify")
+    return lambda: oauth.use_token(app, tokens)
+
+
+CREDENTIALS = [invite, reset_link, ticket, access_token]
+
+
+@pytest.mark.parametrize(
+    ("issued_s", "used_s", "works"),
+    [(YEAR, 0, False), (300, 0, True), (0, -30 * DAY, True), (0, YEAR, False), (YEAR, YEAR, True)],
+)
+async def test_credentials_from_a_clock_far_ahead_fail(
+    app: AppHarness, issued_s: int, used_s: int, works: bool
+) -> None:
+    machine = Machine(app)
+    await machine.boot(issued_s)
+    checks = {issue.__name__: await issue(app) for issue in CREDENTIALS}
+    await machine.boot(used_s)
+    assert {name: await check() for name, check in checks.items()} == dict.fromkeys(checks, works)
+
+
+async def test_an_email_that_failed_under_a_clock_ahead_is_retried(
+    app: AppHarness, box: Mailbox
+) -> None:
+    machine = Machine(app)
+    token = await register(app, "dan")
+    await machine.boot(YEAR)
+    box.answer = "451 Try again later"
+    await call_with_token(app, token, "update_my_user", {"email": ADDRESS, "password": PASSWORD})
+    assert await app.run_job(send_due_emails) == 0
+    await machine.boot(0)
+    box.answer = ""
+    app.clock.seconds += 30
+    assert await app.run_job(send_due_emails) == 1
 
 
 async def test_an_impossible_time_is_reported_and_can_be_confirmed(app: AppHarness) -> None:

@@ -92,7 +92,7 @@ async def verify_code(runtime: Runtime, author: ImportedAuthor, user_id: int, en
             row is None
             or row.hash[:_OWNER_BYTES] != hash[:_OWNER_BYTES]
             or row.guesses >= MAX_GUESSES
-            or row.expires_at_ms <= runtime.wall_ms()
+            or _is_expired(runtime, row)
         ):
             raise claim_error("secret", "CODE_EXPIRED", "This code has expired. Ask for a new one.")
         if not hmac.compare_digest(row.hash, hash):
@@ -142,12 +142,16 @@ async def resolve_link(runtime: Runtime, guild_id: int, secret: str) -> Imported
     id = secret.partition("-")[0]
     if not (id.isascii() and id.isdecimal() and len(id) < 20 and int(id) <= MAX_ID):
         return None
-    hash, now = await _link_hash(runtime, guild_id, secret), runtime.wall_ms()
+    hash = await _link_hash(runtime, guild_id, secret)
     for row in await runtime.metadata.list_claim_secrets(int(id)):
-        if row.expires_at_ms > now and hmac.compare_digest(row.hash, hash):
+        if not _is_expired(runtime, row) and hmac.compare_digest(row.hash, hash):
             authors = await runtime.metadata.get_authors(guild_id, [row.author_id])
             return next((author for author in authors if author.state == PRESENT), None)
     return None
+
+
+def _is_expired(runtime: Runtime, secret: ClaimSecret) -> bool:
+    return runtime.has_expired(secret.expires_at_ms, SECRET_TTL_MS[secret.kind] // 1000)
 
 
 async def _store_secret(runtime: Runtime, author: ImportedAuthor, kind: str, hash: bytes) -> None:

@@ -45,7 +45,7 @@ async def count_pending(runtime: Runtime, guild_ids: Iterable[int | None]) -> Re
     """
     metadata, deadline = runtime.metadata, time.monotonic() + PREVIEW_TIMEOUT_S
     counts, now_ms = RetentionPreview(), runtime.expiry_clock.now_ms()
-    at_ms = max(runtime.wall_ms(), runtime.expiry_clock.reached_ms()) + GRACE_MS
+    at_ms = runtime.expiry_clock.latest_ms() + GRACE_MS
     for guild_id in guild_ids:
         rules = await (
             metadata.guild_retention_rules(guild_id)

@@ -117,7 +117,7 @@ async def preview_rule(
     runtime: Runtime, rule: RetentionRule, form: RetentionForm
 ) -> RetentionPreview:
     """Count what an edited rule would delete at the end of its grace period."""
-    at_ms = max(runtime.wall_ms(), runtime.expiry_clock.reached_ms()) + GRACE_MS
+    at_ms = runtime.expiry_clock.latest_ms() + GRACE_MS
     stored = await runtime.metadata.guild_retention_rules(rule.guild_id) if rule.guild_id else []
     if rule.channel_id:  # Ending an exemption exposes the channel to the guild's rule.
         inherited = [other for other in stored if other.target_id == rule.guild_id]

@@ -237,7 +237,7 @@ async def _redeem_mfa_ticket(runtime: Runtime, ticket: str) -> tuple[User, First
     if (
         not users
         or credential is None
-        or int(expires_at) <= runtime.clock.wall()
+        or runtime.has_expired(int(expires_at) * 1000, MFA_TICKET_TTL_S)
         or await _credentials_fingerprint(runtime, credential) != fingerprint
     ):
         raise ApiError(INVALID_MFA_TICKET)

@@ -12,6 +12,8 @@ from hearth.runtime.runtime import Runtime
 LINK_TTL_S = 24 * 3600
 """How long a claim or reset link is valid."""
 
+EMAIL_RESET_TTL_S = 3600
+
 OPERATOR_RESET_KIND = "reset"
 
 EMAIL_RESET_KIND = "forgot"
@@ -26,7 +28,6 @@ async def create_one_time_link(
     kind: str,
     user_id: int | None = None,
     *,
-    seconds: int = LINK_TTL_S,
     creator_id: int = 0,
     code: str = "",
 ) -> str:
@@ -36,9 +37,9 @@ async def create_one_time_link(
     For a reset link, that operator is `creator_id`. The default `code` is a long random one.
     """
     code = code or secrets.token_urlsafe(24)
-    now = runtime.wall_ms()
+    expires_at_ms = runtime.wall_ms() + _get_lifetime_s(kind) * 1000
     link = OneTimeLink(
-        hash=hash_link_code(code), kind=kind, user_id=user_id, expires_at_ms=now + seconds * 1000
+        hash=hash_link_code(code), kind=kind, user_id=user_id, expires_at_ms=expires_at_ms
     )
     cutoff_ms = runtime.expiry_clock.now_ms()
     existing = await runtime.metadata.one_time_links(kind)
@@ -63,9 +64,18 @@ async def create_one_time_link(
 async def require_one_time_link(runtime: Runtime, code: str, *kinds: str) -> OneTimeLink:
     """Return the link with `code`; raise 50020 if it is invalid or of another kind."""
     link = await runtime.metadata.one_time_link(hash_link_code(code))
-    if link is None or link.kind not in kinds or link.expires_at_ms <= runtime.wall_ms():
+    if link is None or link.kind not in kinds or is_link_expired(runtime, link):
         raise ApiError(INVALID_LINK)
     return link
+
+
+def is_link_expired(runtime: Runtime, link: OneTimeLink) -> bool:
+    """Return whether a claim or reset link has expired."""
+    return runtime.has_expired(link.expires_at_ms, _get_lifetime_s(link.kind))
+
+
+def _get_lifetime_s(kind: str) -> int:
+    return EMAIL_RESET_TTL_S if kind == EMAIL_RESET_KIND else LINK_TTL_S
 
 
 async def links_created_by(runtime: Runtime, user_id: int) -> list[OneTimeLink]:

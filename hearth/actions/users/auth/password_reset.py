@@ -9,6 +9,7 @@ from hearth.actions.users.auth.history import build_security_event, client_param
 from hearth.actions.users.auth.mfa_codes import consume_mfa_code
 from hearth.actions.users.auth.one_time_links import (
     EMAIL_RESET_KIND,
+    EMAIL_RESET_TTL_S,
     OPERATOR_RESET_KIND,
     create_one_time_link,
     creator_hash,
@@ -70,7 +71,6 @@ from hearth.runtime.languages import accept_language, texts_for
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import PublicScope, SystemUserScope
 
-EMAIL_RESET_TTL_S = 3600
 """How long a reset link in an email is valid."""
 
 MAX_RESETS_PER_EMAIL = 3
@@ -122,9 +122,7 @@ async def _send_reset_emails(runtime: Runtime, login: str, language: str) -> Non
             or not await acquire_email_quota(runtime, user.id, f"reset {user.id}", to)
         ):
             continue
-        link = await create_one_time_link(
-            runtime, EMAIL_RESET_KIND, user.id, seconds=EMAIL_RESET_TTL_S
-        )
+        link = await create_one_time_link(runtime, EMAIL_RESET_KIND, user.id)
         texts = await texts_for(runtime, user.id, language)
         email = prepare_account_email(
             runtime, user, to, texts, texts.reset, link, hours=EMAIL_RESET_TTL_S // 3600

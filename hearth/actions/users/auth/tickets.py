@@ -18,6 +18,9 @@ from hearth.runtime.scopes import Scope
 PROOF_TTL_S = 300
 """How long a proof can replace the password."""
 
+MAX_TICKET_TTL_S = 3600
+"""The longest lifetime of any ticket."""
+
 SPENT_LINK_KIND = "spent ticket"
 """Used tickets are stored as link rows of this kind."""
 
@@ -26,6 +29,7 @@ T = TypeVar("T")
 
 def issue(runtime: Runtime, purpose: str, value: object, seconds: int) -> str:
     """Return a ticket that holds `value` and is valid only for `purpose`."""
+    assert seconds <= MAX_TICKET_TTL_S
     payload = msgspec.msgpack.encode((int(runtime.clock.wall()) + seconds, value))
     return runtime.seal_ticket(purpose, payload)
 
@@ -36,7 +40,9 @@ def read(runtime: Runtime, purpose: str, text: str, kind: type[T]) -> T | None:
     if payload is None:
         return None
     expires_at, value = msgspec.msgpack.decode(payload)
-    return msgspec.convert(value, kind) if runtime.clock.wall() < expires_at else None
+    if runtime.has_expired(expires_at * 1000, MAX_TICKET_TTL_S):
+        return None
+    return msgspec.convert(value, kind)
 
 
 def redeem(runtime: Runtime, purpose: str, text: str, kind: type[T]) -> T:

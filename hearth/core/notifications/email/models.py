@@ -13,6 +13,9 @@ from hearth.core.wire_names import wire_name
 MAX_ADDRESS_LENGTH = 254
 """Maximum length of an address (RFC 5321)."""
 
+MAX_EMAIL_DELAY_MS = 3_600_000
+"""The longest wait before a queued email is tried again."""
+
 _LABEL = r"[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?"
 _ADDRESS = re.compile(rf"[\w.!#$%&'*+/=?^`{{|}}~-]{{1,64}}@{_LABEL}(?:\.{_LABEL})*", re.A | re.I)
 

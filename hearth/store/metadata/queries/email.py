@@ -2,7 +2,13 @@
 
 from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.messages.mentions import Mention
-from hearth.core.notifications.email.models import Digest, EmailAddress, KnownDevice, QueuedEmail
+from hearth.core.notifications.email.models import (
+    MAX_EMAIL_DELAY_MS,
+    Digest,
+    EmailAddress,
+    KnownDevice,
+    QueuedEmail,
+)
 from hearth.store.metadata.base import BaseQueries, in_partitions
 from hearth.store.metadata.queries.read_states import MENTIONS
 from hearth.store.metadata.tables import Table
@@ -28,10 +34,16 @@ class EmailQueries(BaseQueries):
     async def list_due_emails(
         self, wall_ms: int, limit: int, partitions: PartitionFilter = None
     ) -> list[QueuedEmail]:
-        """Return the emails due at `wall_ms`, longest waiting first."""
+        """Return the emails due at `wall_ms`, longest waiting first.
+
+        If there are none, return those that a wrong clock has postponed beyond the longest delay.
+        """
         led = in_partitions("user_id", partitions)
         clause = f"WHERE {led} AND due_at_ms <= ? ORDER BY due_at_ms, id LIMIT ?"
-        return await self._few(QUEUED_EMAILS, clause, wall_ms, limit)
+        if due := await self._few(QUEUED_EMAILS, clause, wall_ms, limit):
+            return due
+        clause = f"WHERE {led} AND due_at_ms > ? ORDER BY due_at_ms, id LIMIT ?"
+        return await self._few(QUEUED_EMAILS, clause, wall_ms + MAX_EMAIL_DELAY_MS, limit)
 
     async def get_last_digest(self, user_id: int) -> Digest | None:
         """Return a user's last digest."""

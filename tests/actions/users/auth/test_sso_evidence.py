@@ -140,6 +140,16 @@ async def test_a_wrong_clock_neither_skips_nor_prolongs_the_grace_period(
     assert not await club.keeps(token, 25 * HOUR_S)
 
 
+async def test_a_long_downtime_does_not_prolong_the_grace_period(app, club, monkeypatch):
+    monkeypatch.setattr(app.clock, "wall", lambda wall=app.clock.wall: wall() + 365 * 24 * HOUR_S)
+    club.omitted = {"refresh_token"}
+    club.configure()
+    token = await club.log_in()
+    club.configure(required_group="members")
+    assert await club.keeps(token)
+    assert not await club.keeps(token, 25 * HOUR_S)
+
+
 async def test_a_login_shows_that_the_other_tokens_have_only_expired(club):
     dan, eve, _ = await club.log_in_three()
     club.tokens.clear()

@@ -7,6 +7,8 @@ import aiohttp
 import pytest
 from PIL.ImageOps import exif_transpose
 
+from hearth.core.messages.files.attachments import sign_attachment_path
+from hearth.store.secret_key import load_secret_key
 from tests.support.integration.attachments import form, send, sent
 from tests.support.integration.guilds import GuildEnv
 from tests.support.samples import audio_video
@@ -174,8 +176,11 @@ async def test_file_urls_are_signed_and_expire(
     bare, _, query = url.partition("?")
     result = dict(part.split("=") for part in query.split("&"))
     later = f"{int(result['ex'], 16) + 1:x}"
+    key, next_year_s = load_secret_key(guild_env.server.data), int(result["is"], 16) + 365 * 86_400
+    path = sign_attachment_path(key, next_year_s, int(guild_env.channel), int(file["id"]), "a.txt")
     for wrong in (
         bare,
+        f"{bare}?{path.partition('?')[2]}",
         url[:-1] + ("0" if url[-1] != "0" else "1"),
         url.replace(result["ex"], later),
         url.replace("a.txt", "b.txt"),
