@@ -13,6 +13,7 @@ LINK_TTL_S = 24 * 3600
 """How long a claim or reset link is valid."""
 
 EMAIL_RESET_TTL_S = 3600
+"""How long a reset link in an email is valid."""
 
 OPERATOR_RESET_KIND = "reset"
 

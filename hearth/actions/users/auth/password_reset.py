@@ -71,8 +71,6 @@ from hearth.runtime.languages import accept_language, texts_for
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import PublicScope, SystemUserScope
 
-"""How long a reset link in an email is valid."""
-
 MAX_RESETS_PER_EMAIL = 3
 """Maximum accounts with one address that get a reset link."""
 
