@@ -36,6 +36,9 @@ logger = logging.getLogger(__name__)
 ALARM_DURATION_MS = HOUR_MS
 """How long newcomers wait in the queue after an alarm."""
 
+ALARM_COOLDOWN_MS = HOUR_MS
+"""How long alarms are suppressed after a moderator admits the whole queue."""
+
 RAID_MODERATOR_PERMISSIONS = P.ADMINISTRATOR | P.KICK_MEMBERS
 """Either permission lets a member manage the raid queue."""
 
@@ -82,7 +85,9 @@ def count_queued_members(scope: GuildScope) -> int:
 async def count_join(scope: GuildScope, user_id: int) -> bool:
     """Count a user who is about to join; return whether the user must wait in the queue."""
     now = scope.runtime.wall_ms()
-    if now >= (scope.guild.raid_counts_from_ms or 0) or is_raid_active(scope.guild, now):
+    admitted_at_ms = (scope.guild.raid_counts_from_ms or 0) - ALARM_COOLDOWN_MS
+    is_paused = cooldown_left_ms(admitted_at_ms, ALARM_COOLDOWN_MS, now) > 0
+    if not is_paused or is_raid_active(scope.guild, now):
         get_join_meter(scope).record_join(user_id, now)
         await _detect_raid(scope)
     return is_raid_active(scope.guild, now)

@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from hearth.actions.guilds.bans import remove_with_messages
 from hearth.actions.guilds.raid_detection import (
+    ALARM_COOLDOWN_MS,
     get_join_baseline,
     get_join_meter,
     is_raid_active,
@@ -24,7 +25,7 @@ from hearth.core.guilds.members import Hold, Member, MemberObject, member_object
 from hearth.core.guilds.models import Guild, incidents_object
 from hearth.core.idempotency import Action
 from hearth.core.messages.models import Message, MessageType
-from hearth.core.moderation.raid_detection import DAY_MS, HOUR_MS, MINUTE_MS
+from hearth.core.moderation.raid_detection import DAY_MS, MINUTE_MS
 from hearth.core.moderation.raids import (
     IncidentActions,
     IncidentsObject,
@@ -46,9 +47,6 @@ MAX_PAUSE_MS = DAY_MS + 5 * MINUTE_MS
 
 LOOKBACK_MS = 10 * MINUTE_MS
 """A manual alarm also queues members who joined within this period."""
-
-ALARM_COOLDOWN_MS = HOUR_MS
-"""How long alarms are suppressed after a moderator admits the whole queue."""
 
 _TIMESTAMP_FIELDS = {
     "invites_disabled_until": "invites_disabled_until_ms",

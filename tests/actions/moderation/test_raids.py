@@ -110,6 +110,19 @@ async def test_letting_all_in_ends_the_alarm_for_an_hour(app: AppHarness) -> Non
     assert len(await waiting(app)) == 10
 
 
+async def test_a_pause_from_a_clock_that_was_ahead_is_over(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    code = await established(app)
+    await arrive(app, code, 10, 1)
+    with monkeypatch.context() as wrong:
+        wrong.setattr(app.clock, "wall", lambda wall=app.clock.wall: wall() + 86_400)
+        await call_in_guild(app, "update_raid_protection", ANN, {"active": True})
+        await call_in_guild(app, "decide_raid_queue", CAT, {"action": "admit"})
+    await arrive(app, code, 10, 1, first=RAIDER + 100)
+    assert len(await waiting(app)) == 10
+
+
 async def test_a_decision_touches_only_the_queue(app: AppHarness) -> None:
     code = await established(app)
     await arrive(app, code, 10, 1)
