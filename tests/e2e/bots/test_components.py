@@ -39,6 +39,8 @@ ROWS = [
     row(ORDER, button("Later", style=2), button("Closed", style=4, disabled=True), link()),
     row(select("drinks", placeholder="Drinks", min_values=2, max_values=2)),
 ]
+NO_REFUND = "There is no refund, because the kitchen has already started to cook"
+
 LAYOUT = [
     container(
         section(thumbnail("attachment://a.png"), text("## Lunch\nToday at **noon**")),
@@ -51,7 +53,7 @@ LAYOUT = [
     container(text("There is cake."), spoiler=True),
     row(
         overflow_menu(
-            menu_item("Cancel order", style=2, description="No refund"),
+            menu_item("Cancel order", style=2, description=NO_REFUND),
             menu_item("Reorder", disabled=True),
             menu_item("", label="Receipt", style=3, url="https://shop.example/7"),
         )
@@ -212,6 +214,8 @@ async def use_an_overflow_menu(page: Page, waiter: InteractionBot, eye: Inspecto
     opener = page.get_by_role("button", name="More actions")
     await opener.click()
     await expect(page.get_by_role("menuitem")).to_have_count(2)
+    description = page.get_by_role("menuitem").get_by_text(NO_REFUND)
+    assert await description.evaluate("text => text.scrollWidth <= text.clientWidth"), "it is cut"
     await eye.look(page, "overflow menu")
     await page.get_by_role("menuitem", name="Cancel order").click()
     clicked = await waiter.asked()

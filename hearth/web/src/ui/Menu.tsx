@@ -13,6 +13,8 @@ export interface MenuItem {
   sign?: JSX.Element;
   /** Faint text after the text. */
   note?: string;
+  /** Faint text below the text. It wraps, unlike a note. */
+  description?: string;
   bad?: boolean;
   checked?: boolean;
   /** Draw a line above this item. */

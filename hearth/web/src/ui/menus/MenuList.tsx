@@ -97,7 +97,10 @@ function RowContent(props: { item: MenuItem }): JSX.Element {
   return (
     <>
       {props.item.sign}
-      <span class="grow">{props.item.text}</span>
+      <span class="grow">
+        {props.item.text}
+        {props.item.description && <bdi class={`soft small ${styles.description}`}>{props.item.description}</bdi>}
+      </span>
       {props.item.note && <bdi class={`soft small cut ${styles.note}`}>{props.item.note}</bdi>}
       {props.item.toggle ? (
         <Icon name="check" size={18} class={styles.checkbox} />

@@ -30,7 +30,8 @@ export function OverflowMenu(props: { menu: Kind.OverflowMenu; message: Message 
       group.components.map((action, index) => ({
         text: action.label,
         sign: <Emoji of={action.emoji} />,
-        note: [group.label, action.description].filter(Boolean).join(" · "),
+        note: group.label,
+        description: action.description,
         icon: action.url ? "link" : undefined,
         bad: action.style === DANGER,
         apart: index === 0,
