@@ -3,6 +3,7 @@
 import asyncio
 import json
 import os
+import signal
 import subprocess
 import sys
 from collections.abc import AsyncIterator
@@ -230,6 +231,7 @@ async def test_a_crashed_process_affects_only_one_image(
         await rig.clean(still())
     assert (await rig.clean(still()))[1].width == 40
     monkeypatch.setattr(pool, "REQUEST_TIMEOUT_S", 0.0)
+    os.kill(rig.pool._idle[0].pid, signal.SIGSTOP)  # Otherwise, it could beat even this timeout.
     with pytest.raises(InvalidImageError, match="memory or time"):
         await rig.clean(still())
 
