@@ -16,6 +16,7 @@ from typing import Any, Self
 
 import aiohttp
 import pytest
+from yarl import URL
 
 from hearth.commands.admin.stored_settings import load_stored_settings
 from hearth.config import load
@@ -44,6 +45,7 @@ from tests.support.integration.interactions import EPHEMERAL, callback, hook
 from tests.support.integration.maintenance import change_settings, run_task
 from tests.support.integration.personal_data import download_export, wait_for_export
 from tests.support.integration.revocation import check_copies_end
+from tests.support.integration.s3 import fetched
 from tests.support.requirements import unsupported
 from tests.support.samples.components import button, row
 from tests.support.services import postgres
@@ -330,6 +332,25 @@ async def test_a_mention_counts_at_a_log_in_on_another_node(nodes: list[Node]) -
     ready = (await bob.connect()).dispatches[0][2]
     assert [entry["mention_count"] for entry in ready["read_state"]["entries"]] == [1]
     await asyncio.gather(bob.close(), talk.end())
+
+
+async def test_an_upload_continues_at_every_node(nodes: list[Node]) -> None:
+    talk, chunks = await RetryingWriter.begin(nodes), [os.urandom(100_000) for _ in nodes]
+    body = {"files": [{"filename": "a.bin", "file_size": 100_000 * len(nodes)}]}
+    created = await talk.ann.post(talk.place.replace("messages", "attachments"), body)
+    name, offset = created.body["attachments"][0]["upload_filename"], "0"
+    tus = {"Tus-Resumable": "1.0.0", "Content-Type": "application/offset+octet-stream"}
+    async with aiohttp.ClientSession() as http:
+        for node, chunk in zip(nodes, chunks, strict=True):
+            headers = tus | {"Upload-Offset": offset}
+            async with http.patch(f"{node.url}/upload/{name}", headers=headers, data=chunk) as got:
+                assert got.status == 204
+                offset = got.headers["Upload-Offset"]
+        body = {"attachments": [{"id": "0", "uploaded_filename": name}]}
+        url = (await talk.ann.post(talk.place, body)).body["attachments"][0]["url"]
+        path = URL(url).path_qs
+        assert await fetched(http, f"{nodes[0].url}{path}") == b"".join(chunks)
+    await talk.end()
 
 
 async def test_sessions_go_on_while_the_leader_replaces_its_processes(nodes: list[Node]) -> None:
