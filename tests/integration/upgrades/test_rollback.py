@@ -20,7 +20,7 @@ import pytest
 from hearth import __version__
 from hearth.commands.config import load_config
 from hearth.commands.doctor.upgrades import check_versions
-from hearth.core.moderation.retention.models import GRACE_MS
+from hearth.core.moderation.retention.models import GRACE_MS, MIN_WALL_MS
 from hearth.server.bootstrap import open_runtime
 from hearth.server.storage.files import open_files
 from hearth.server.upgrades.snapshot_expiry import run_snapshot_expiry
@@ -424,7 +424,7 @@ async def test_an_old_snapshot_is_deleted(data: Path, server: Server) -> None:
     created = read_last_upgrade(data)
     assert created is not None
     # Ages count from the last use of the golden data, not from today.
-    aged = msgspec.structs.replace(created, wall=0.0)
+    aged = msgspec.structs.replace(created, wall=MIN_WALL_MS / 1000)
     (data / "upgrades/snapshot/upgrade.json").write_bytes(msgspec.json.encode(aged))
     server.start()
     await wait_until(lambda: not (data / "upgrades").exists())
