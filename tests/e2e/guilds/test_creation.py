@@ -16,8 +16,9 @@ SHARING = "navigator.share = async (data) => { window.shared = data.url }"
 async def test_a_starter_set_becomes_a_community_with_a_checklist(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
+    api, bob = clients("ann"), clients("bob")  # The alert of a later login would cover the steps.
     ann = await WebUser.open(browser, server, "ann", script=SHARING)
-    page, api, bob = ann.page, clients("ann"), clients("bob")
+    page = ann.page
     await page.get_by_role("button", name="Add a community").click()
     await page.get_by_role("button", name="Create a community").click()
     await page.get_by_label("Name", exact=True).fill("Raiders")
@@ -49,6 +50,8 @@ async def test_a_starter_set_becomes_a_community_with_a_checklist(
     await other.go("Den")
     await expect(elsewhere).to_have_count(0)
     await other.go("Raiders")
+    await page.get_by_role("button", name="Dismiss alert").click()
+    await expect(steps).to_be_visible()
     await elsewhere.get_by_role("button", name="Dismiss checklist").click()
     await expect(steps).to_have_count(0)
 
