@@ -97,7 +97,7 @@ test: $(DEV) $(WEB)
 # Three workers fill two cores. A fourth only prolongs calls and clusters, whose load is steady.
 # Only a heavy test of packages needs the image, whose build takes minutes.
 test-slow: $(DEV) $(WEB)
-	@packaging/test-deps.sh slow
+	@packaging/test-deps.sh $(or $(filter gate,$(PART)),slow)
 	@$(if $(findstring packages,$(or $(SUBJECT)$(ARGS)$(PART:heavy=),packages)),packaging/test-image.sh || true)
 	@$(BIN)/pytest -q --tier=slow --retry-alone $(SUBJECT:%=--subject=%) $(SHARD:%=--shard=%) \
 		$(PART:%=--part=%) $(FROM:%=--from-file=%) $(OPTIONS) $(or $(ARGS),-n 3)

@@ -2,6 +2,7 @@
 # Installs the test programs that PyPI lacks: `test-deps.sh fast` for `make test`, and
 # `test-deps.sh slow` for all tests. System packages need root; the script never asks for it.
 # `test-deps.sh cluster` installs only the storage engines, for `make demo-cluster`.
+# `test-deps.sh gate` is like `slow`, without the large programs that only heavy tests need.
 # It names what it could not install, and still succeeds: the tests decide whether to skip or fail.
 # With --system-only as the second argument, it installs only system packages and needs no .venv.
 # shellcheck disable=SC2086
@@ -12,7 +13,8 @@ exec </dev/null
 tier=${1:-slow}
 case $tier in
 fast | slow | cluster) ;;
-*) echo "usage: $0 [fast|slow|cluster] [--system-only]" >&2 && exit 2 ;;
+gate) tier=slow ;;
+*) echo "usage: $0 [fast|slow|gate|cluster] [--system-only]" >&2 && exit 2 ;;
 esac
 root=$PWD
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/hearth
@@ -97,15 +99,21 @@ find_missing() {
     want passwd useradd
     want pebble pebble
     want pgbouncer pgbouncer
+    want pipewire-pulse pipewire-pulse
+    # It conflicts with pipewire-alsa, so apt would remove a desktop's sound setup and gnome-core.
+    want pulseaudio pulseaudio /usr/share/doc/pipewire-alsa
+    want pulseaudio-utils pactl
     want skopeo skopeo
     want strace strace
     want systemd systemd-analyze
     want webkit2gtk-driver WebKitWebDriver
+    want wireplumber wireplumber
     want x11-utils xev
     want x11-xkb-utils setxkbmap
     want xauth xauth
     want xdotool xdotool
     want xvfb xvfb-run
+    want zenity zenity
     want zstd zstd
     # The packages for the other architecture are built too, and started in an emulator.
     want qemu-user-static qemu-aarch64-static
@@ -186,7 +194,7 @@ fill() { rm -rf "$folder" && mkdir -p "$folder" && cd "$folder" && "$@" && touch
 
 jars() { mvn -q -B -f "$root/$1" dependency:copy-dependencies -DoutputDirectory="$folder"; }
 
-conda() { cd .. && rmdir "$folder" && micromamba create -q -y -p "$folder" -c conda-forge "$1"; }
+conda() { cd .. && rmdir "$folder" && micromamba create -q -y -p "$folder" -c conda-forge "$@"; }
 
 # Installing these packages would enable services, one of them a registry that is open to everyone.
 # Podman needs the same libraries as Buildah.
@@ -195,8 +203,21 @@ unpack() {
     for file in ./*.deb; do dpkg-deb --extract "$file" . && rm "$file" || return; done
 }
 
+# Before Debian 13, promtool is in the package of the server.
+promtool() { if apt-cache show promtool 2>/dev/null | grep -q .; then unpack promtool; else unpack prometheus; fi; }
+
 # Debian's Pebble lacks profiles and renewal windows.
 pebble() { GOBIN=$folder go install github.com/letsencrypt/pebble/v2/cmd/pebble@v2.10.3; }
+
+# Debian 12's Wine can't start programs from a current Go, so Debian 13's gets a root of its own.
+wine_root() {
+    mmdebstrap --quiet --variant=essential --dpkgopt=force-unsafe-io --include=wine,wine64 trixie "$folder"
+}
+
+# An earlier web client can need packages that this one has dropped.
+client_packages() {
+    git -C "$root" archive "$1:hearth/web" package.json package-lock.json | tar -x && npm ci
+}
 
 # Maven's own unpacking truncates long names.
 keycloak() {
@@ -214,12 +235,20 @@ js=tests/conformance/js
 [ "$js/node_modules/.package-lock.json" -nt "$js/package-lock.json" ] ||
     (cd "$js" && attempt discord.js npm ci) || rm -rf "$js/node_modules"
 provide compose-5.5.1 conda docker-compose=5.5.1
+provide helm-4.2.0 conda kubernetes-helm=4.2.0
+if [ "${1:-}" != gate ]; then
+    provide kubernetes-1.34.3 conda kubernetes-server=1.34.3 kubernetes-client=1.34.3 etcd=3.4.16
+    release=$(cd "$root" && python -c 'from tests.support import earlier_versions as e; print(e.LAST_RELEASE)')
+    provide "client-packages-$release" client_packages "$release"
+fi
 provide podman unpack podman docker-registry
+provide promtool promtool
 provide keycloak-26.7.3 keycloak 26.7.3
 provide pebble-2.10.3 pebble
 attempt "the companion's Go modules" go -C "$root/packaging/companion" mod download
 provide seaweedfs-4.18 conda seaweedfs=4.18
 provide traefik-3.7.1 conda traefik=3.7.1
+if [ "$(uname -m)" = x86_64 ] && can_use_apt; then provide wine-trixie wine_root; fi
 . tests/conformance/examples/install.sh
 
 # Tests must also run after Debian has replaced a pinned version.

@@ -13,6 +13,7 @@ import click
 
 from hearth import __version__
 from release import (
+    chart,
     companion,
     deb,
     debian,
@@ -68,7 +69,7 @@ def fetch(names: tuple[str, ...], or_newest: bool) -> None:
 @click.argument("out", type=click.Path(file_okay=False, resolve_path=True, path_type=Path))
 @click.option("--platform", multiple=True, type=click.Choice(companion.PLATFORMS))
 def build_companion(out: Path, platform: tuple[str, ...]) -> None:
-    """Build only the push-to-talk companion, by default for all platforms."""
+    """Build only the companion, by default for all platforms."""
     out.mkdir(parents=True, exist_ok=True)
     companion.write(__version__, out, platform or companion.PLATFORMS)
 
@@ -97,7 +98,7 @@ def push(name: str, dist: Path, latest: bool) -> None:
 )
 @click.option("--offline", is_flag=True, help="Use the downloads that are here, pinned or not.")
 @click.option("--or-newest", is_flag=True, help="Replace versions that Debian no longer offers.")
-@click.option("--no-companion", is_flag=True, help="Leave out the push-to-talk companion.")
+@click.option("--no-companion", is_flag=True, help="Leave out the companion.")
 @click.option("--no-sdist", is_flag=True, help="Leave out the source distribution.")
 def build(
     arch: tuple[str, ...],
@@ -137,7 +138,7 @@ def build(
     with_companion = not (form or no_companion)
     if with_companion and shutil.which("go") is None:
         with_companion = False
-        print("dist: SKIPPED the push-to-talk companion. Install Go 1.26 or later.")
+        print("dist: SKIPPED the companion. Install Go 1.26 or later.")
     wall = _commit_timestamp()
     out.mkdir(parents=True, exist_ok=True)
     # The files of the previous build stay until the new ones are complete.
@@ -171,6 +172,7 @@ def build(
             shutil.rmtree(this.work)
         if release_image:
             registry.write_compose_files(release_image, __version__, new)
+        chart.write(__version__, wall, release_image, new)
         signing.write_hashes([*new.iterdir()], new / "SHA256SUMS")
         if key:
             signing.sign(sorted({*new.iterdir()} - {public_key}), key, __version__)
@@ -224,7 +226,7 @@ def _commit_timestamp() -> int:
 def _publish(new: Path, out: Path) -> None:
     """Replace the previous build, so that no old file or signature lies beside the new ones."""
     remove(out, f"hearth-{__version__}[-.]*", "hearth-companion*", "SHA256SUMS*", "release.pub")
-    remove(out, "compose.yaml*", "compose.proxy.yaml*")
+    remove(out, "compose.yaml*", "compose.proxy.yaml*", "prometheus-*", "grafana-*")
     for file in sorted(new.iterdir()):
         if file.suffix != ".minisig":
             print(f"{file.stat().st_size / 1e6:7.1f} MB  {os.path.relpath(out / file.name)}")

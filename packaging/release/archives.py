@@ -69,12 +69,12 @@ class TarWriter:
 
 
 @contextmanager
-def open_tar(build: Build, file: IO[bytes], prefix: str = "") -> Iterator[TarWriter]:
+def open_tar(wall: int, file: IO[bytes], prefix: str = "") -> Iterator[TarWriter]:
     """Write an archive in the ustar format, which launcher/unpack.c reads."""
     with tarfile.TarFile(
         fileobj=file, mode="w", format=tarfile.USTAR_FORMAT, copybufsize=1 << 20
     ) as tar:
-        yield TarWriter(tar, build.wall, prefix)
+        yield TarWriter(tar, wall, prefix)
 
 
 @contextmanager
@@ -89,7 +89,7 @@ def open_tar_zstd(build: Build, file: IO[bytes], prefix: str = "") -> Iterator[T
     compressor = zstandard.ZstdCompressor(compression_params=settings)
     with (
         compressor.stream_writer(file, closefd=False) as out,
-        open_tar(build, out, prefix) as archive,
+        open_tar(build.wall, out, prefix) as archive,
     ):
         yield archive
 

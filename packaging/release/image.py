@@ -46,7 +46,7 @@ def write(build: Build, out: Path) -> Path:
         "Layers": [path_of(layer["digest"])],
     }
     path = out / f"{build.stem}.oci.tar"
-    with path.open("wb") as file, archives.open_tar(build, file) as archive:
+    with path.open("wb") as file, archives.open_tar(build.wall, file) as archive:
         archive.file("oci-layout", _json({"imageLayoutVersion": "1.0.0"}))
         archive.file("index.json", _json({"schemaVersion": 2, "manifests": [manifest]}))
         archive.file("manifest.json", _json([for_docker]))
@@ -62,7 +62,7 @@ def version_tag(version: str) -> str:
 
 def _build_layer(build: Build) -> bytes:
     buffer = io.BytesIO()
-    with archives.open_tar(build, buffer) as layer:
+    with archives.open_tar(build.wall, buffer) as layer:
         # A new volume copies this mode, and must suit any --user. Hearth's files in it are private.
         layer.folder("data", 0o777, _UID)
         layer.file(IMAGE_MARKER_FILE.removeprefix("/"), "")
