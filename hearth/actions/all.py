@@ -32,6 +32,7 @@ ON_DEMAND = (
     "hearth.actions.imports.convert_messages",
     "hearth.actions.imports.convert_structure",
     "hearth.actions.imports.export_writer",
+    "hearth.actions.imports.feeds",
     "hearth.actions.imports.guild_importer",
     "hearth.actions.imports.preflight",
     "hearth.actions.imports.sync",

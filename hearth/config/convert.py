@@ -12,8 +12,8 @@ from hearth.config.normalize import Warn, has_type, ignore_warning, normalize_va
 from hearth.config.values import (
     BucketEndpoint,
     Host,
+    HostPort,
     Ip,
-    IpPort,
     MediaAddress,
     Network,
     PrivateHost,
@@ -38,7 +38,7 @@ def _decode_hook(kind: type, value: object) -> object:
     """Return `value` as one of the types that msgspec does not know, such as Path."""
     if kind is Path and isinstance(value, str) and value and "\0" not in value:
         return Path(value)
-    if kind in (Network, Ip, Host, PrivateHost, IpPort, MediaAddress) and isinstance(value, str):
+    if kind in (Network, Ip, Host, PrivateHost, HostPort, MediaAddress) and isinstance(value, str):
         return kind(value)
     raise ValueError("not one")
 

@@ -696,7 +696,7 @@ class PreviewsConfig(Struct, frozen=True, kw_only=True):
     enabled: Boolean = True
     """Whether messages with links get a preview: title, description and image of the page. For
     this, Hearth sends requests to the servers that users link to. Set `false` if these servers
-    must not learn the address of yours.
+    must not learn the address of yours. That also stops feeds.
     """
 
     refused_domains: tuple[Domain, ...] = ()
@@ -857,12 +857,12 @@ class ClusterConfig(Struct, frozen=True, kw_only=True):
     """
 
     address: NodeAddress | None = None
-    """The address at which the other nodes reach this one by UDP and TCP. It must be an address
-    of this machine."""
+    """The address at which the other nodes reach this one by UDP and TCP. It must be an IP address
+    of this machine, or a hostname that resolves to one."""
 
     nodes: tuple[NodeAddress, ...] = ()
-    """The addresses of all nodes. Each machine can have the same list, with its own address. A node
-    that is not in its own list waits until it finds another one."""
+    """The nodes that should be running, so that `hearth cluster` reports a missing one. The list is
+    optional, because nodes find each other through the database."""
 
     key: Secret | None = None
     """The secret that all nodes share. It encrypts everything between them, and no machine can join
@@ -879,7 +879,8 @@ class ClusterConfig(Struct, frozen=True, kw_only=True):
     """
 
     region: Region | None = None
-    """This machine's region. Voice channels can choose a region for their calls."""
+    """This machine's region. A call starts in the region of its first caller's `gateway` node,
+    unless its channel chooses another."""
 
 
 class SsoConfig(Struct, frozen=True, kw_only=True):

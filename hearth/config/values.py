@@ -304,8 +304,8 @@ class Ip(str):
         return super().__new__(cls, str(ipaddress.ip_address(text)))
 
 
-class IpPort(str):
-    """The IP address and port of a node."""
+class HostPort(str):
+    """The host and port of a node."""
 
     __slots__ = ()
 
@@ -314,18 +314,17 @@ class IpPort(str):
 
         Nodes compare the senders of datagrams with the addresses in the settings.
         """
-        match = re.fullmatch(rf"([0-9.]+|\[[0-9A-Fa-f:.]+\]):{PORT_PATTERN}", text)
+        match = re.fullmatch(rf"([\w.-]+|\[[0-9A-Fa-f.]*:[0-9A-Fa-f:.]+\]):{PORT_PATTERN}", text)
         if match is None:
             raise ValueError("no address")
-        host = ipaddress.ip_address(match[1].strip("[]"))
-        formatted = f"[{host}]" if host.version == 6 else str(host)
-        return super().__new__(cls, f"{formatted}:{int(match[2])}")
+        host = normalize_host(match[1].strip("[]"))
+        return super().__new__(cls, format_host_port(host, int(match[2])))
 
 
 NodeAddress = Annotated[
-    IpPort,
+    HostPort,
     Meta(
-        description="IP:PORT, such as 10.0.0.1:7000 or [fd00::1]:7000",
+        description="HOST:PORT, such as 10.0.0.1:7000, [fd00::1]:7000 or node1:7000",
         examples=["10.0.0.1:7000"],
     ),
 ]

@@ -21,6 +21,7 @@ from hearth.core.community.models import (
     VanityUrl,
     WelcomeSettings,
 )
+from hearth.core.community.role_menus import RoleMenu
 from hearth.core.community.scheduled_events.models import Attendance, ScheduledEvent
 from hearth.core.community.templates import Template
 from hearth.core.empty import EMPTY
@@ -29,6 +30,7 @@ from hearth.core.events.base import Event
 from hearth.core.guilds.audit_log import AuditEntry
 from hearth.core.guilds.bans import Ban, BanSweep
 from hearth.core.guilds.channels import Channel
+from hearth.core.guilds.events import ChannelUpdate
 from hearth.core.guilds.invites import Invite
 from hearth.core.guilds.members import Departure, Member
 from hearth.core.guilds.models import Guild, Snapshot
@@ -121,6 +123,8 @@ from hearth.core.users.settings import DismissedMention, NotificationSettings, P
 from hearth.core.voice.models import Call, StageInstance, VoiceChannel, VoiceState
 from hearth.core.voice.remotes import VoiceRemote
 from hearth.core.voice.soundboard import Sound
+from hearth.core.voice.temporary_channels import derive_temporary_channels
+from hearth.core.webhooks.feeds.models import Feed
 from hearth.core.webhooks.models import Webhook, WebhookUse
 from hearth.core.wire_names import WIRE_NAMES, get_wire_name, wire_name
 
@@ -189,6 +193,7 @@ Entity = (
     | ErasedMessage
     | Webhook
     | WebhookUse
+    | Feed
     | Ban
     | BanSweep
     | Departure
@@ -230,6 +235,7 @@ Entity = (
     | WelcomeSettings
     | ArchiveConsent
     | OnboardingAnswers
+    | RoleMenu
     | JoinRequest
     | Authorization
     | AuthorizationCode
@@ -371,6 +377,7 @@ SNAPSHOT_TABLES: dict[type[Any], tuple[str, str]] = {
     Emoji: ("emojis", "id"),
     Sticker: ("stickers", "id"),
     AutomodRule: ("automod_rules", "id"),
+    RoleMenu: ("role_menus", "id"),
     Sound: ("sounds", "id"),
     ScheduledEvent: ("scheduled_events", "id"),
     Webhook: ("webhooks", "id"),
@@ -404,6 +411,24 @@ def with_capped_bots(
         if integration.bot_id not in bot_ids
     )
     return [*save, *(bot for bot in unchanged if bot.user_id in changed)]
+
+
+def with_temporary_channels(
+    before: Snapshot | None,
+    save: Sequence[Entity],
+    delete: Sequence[Entity],
+    events: Sequence[Event],
+) -> tuple[Sequence[Entity], Sequence[Event]]:
+    """Return `save` and `events` with the temporary channels that follow from a change."""
+    if before is None or before.guild is None:
+        return save, events
+    derived = {channel.id: channel for channel in derive_temporary_channels(before, save, delete)}
+    if not derived:
+        return save, events
+    save = [each for each in save if not (type(each) is Channel and each.id in derived)]
+    events = [e for e in events if not (type(e) is ChannelUpdate and e.channel.id in derived)]
+    changed = [each for id, each in derived.items() if before.channels.get(id, each) != each]
+    return [*save, *derived.values()], [*events, *map(ChannelUpdate, changed)]
 
 
 def find_joins(before: Snapshot | None, save: Sequence[Entity]) -> dict[int, Entity]:

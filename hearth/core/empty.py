@@ -1,4 +1,7 @@
-"""One empty dict for all guilds. Most of a small guild's tables are empty, at 64 bytes each."""
+"""One empty dict for all guilds. Most of a quiet guild's tables are empty, at 64 bytes each.
+
+To fill a table lazily, assign `table or {}` to it before each write.
+"""
 
 from typing import Any, NoReturn
 

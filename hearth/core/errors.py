@@ -118,7 +118,7 @@ UNKNOWN_JOIN_REQUEST = ErrorSpec(
 )
 NOT_INVITED = ErrorSpec(0, 403, "This invite is for other people", "Ask for an invite of your own.")
 WEBHOOK_WITHOUT_TOKEN = ErrorSpec(
-    0, 400, "This webhook has no token", "Choose a webhook that follows no channel."
+    0, 400, "This webhook has no token", "Choose a webhook that follows no channel or feed."
 )
 UNKNOWN_MODERATOR_NOTE = ErrorSpec(0, 404, "Unknown Note", "Check the ID. The note may be deleted.")
 MAX_MODERATOR_NOTES = ErrorSpec(
@@ -291,6 +291,12 @@ MAX_REACTIONS = ErrorSpec(
 MAX_CHANNELS = ErrorSpec(
     30013, 400, "Maximum number of guild channels reached (500)", "Delete a channel first."
 )
+MAX_VOICE_ROOMS = ErrorSpec(
+    990601,
+    400,
+    "The community or the category has no space for another voice room",
+    "Join an open room, or wait until one closes.",
+)
 MAX_INVITES = ErrorSpec(
     30016, 400, "Maximum number of invites reached (1000)", "Revoke an invite first."
 )
@@ -334,6 +340,7 @@ MAX_PINNED_THREADS = ErrorSpec(
 MAX_GUILD_WEBHOOKS = ErrorSpec(
     30058, 400, "Maximum number of webhooks per guild reached (1000)", "Delete one first."
 )
+MAX_FEEDS = ErrorSpec(990901, 400, "Maximum number of feeds reached (100)", "Delete one first.")
 MAX_OVERWRITES = ErrorSpec(
     30060,
     400,
@@ -670,6 +677,15 @@ NOT_A_FORUM = ErrorSpec(
 )
 ONBOARDING_EMPTY = ErrorSpec(
     350000, 400, "Cannot enable onboarding", "Add a question or a channel."
+)
+ROLE_UNAVAILABLE = ErrorSpec(
+    990651,
+    400,
+    "This role isn't available right now",
+    "Ask a moderator to check the role menu in the community's settings.",
+)
+TOO_MANY_ROLE_MENUS = ErrorSpec(
+    990652, 400, "Maximum number of role menus reached", "Remove a role menu first."
 )
 NOBODY_BANNED = ErrorSpec(
     500000,

@@ -13,7 +13,7 @@ from hearth.core.guilds.partial import summarize
 
 STORED_TABLES = (
     *("channels", "roles", "members", "recipients", "integrations", "automod_rules"),
-    *("emojis", "stickers", "sounds", "scheduled_events", "webhooks"),
+    *("emojis", "stickers", "sounds", "scheduled_events", "webhooks", "role_menus"),
 )
 """The snapshot tables that are stored before they are published, apart from threads."""
 

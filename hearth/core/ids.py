@@ -1,5 +1,8 @@
 """Snowflake IDs (Discord reference, "Snowflakes")."""
 
+from bisect import bisect_left
+from collections.abc import Sequence
+
 EPOCH_MS = 1_420_070_400_000
 """Start of 2015: Discord's epoch, so that libraries compute the right creation times."""
 
@@ -60,3 +63,21 @@ class SnowflakeGenerator:
             snowflake = (last_ms << _TIME_SHIFT) | self._node | sequence
         self._last = snowflake
         return snowflake
+
+    def generate_congruent(self, wall_ms: int, other_id: int, modulus: int) -> int:
+        """Return the next ID that equals `other_id` modulo `modulus`, which is at most 4,096."""
+        while True:
+            first = self.generate(wall_ms)
+            snowflake = first + (other_id - first) % modulus
+            # Passing the end of the sequence would yield another node's ID.
+            self._last = min(snowflake, first | _SEQUENCE_MASK)
+            if self._last == snowflake:
+                return snowflake
+
+
+def find_id(ids: Sequence[int], id: object) -> int | None:
+    """Return the index of an ID among ascending ones."""
+    if not isinstance(id, int):
+        return None
+    index = bisect_left(ids, id)
+    return index if index < len(ids) and ids[index] == id else None

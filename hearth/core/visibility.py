@@ -10,9 +10,11 @@ from functools import lru_cache
 from msgspec import Struct
 
 from hearth.core.empty import EMPTY
+from hearth.core.guilds.channel_table import unpack_channels
 from hearth.core.guilds.channels import Channel, ChannelType, OverwriteType
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Guild, Snapshot
+from hearth.core.ids import find_id
 from hearth.core.permissions import P
 
 _NOBODY = frozenset[int]()
@@ -41,7 +43,6 @@ class VisibilityIndex(Struct, frozen=True):
     """
 
     channel_ids: tuple[int, ...]
-    indices: dict[int, int]
     all_channels: int
     guild_id: int
     owner_id: int
@@ -54,7 +55,7 @@ class VisibilityIndex(Struct, frozen=True):
 
     def bit(self, channel_id: int) -> int:
         """Return the bit of a channel, or 0 for an unknown channel."""
-        index = self.indices.get(channel_id)
+        index = find_id(self.channel_ids, channel_id)
         return 0 if index is None else 1 << index
 
     def ids(self, visible: int) -> list[int]:
@@ -73,12 +74,12 @@ def build_visibility(snapshot: Snapshot) -> VisibilityIndex:
 
     A full rebuild takes under a millisecond for 200 channels with five overwrites each.
     """
-    channels = snapshot.channels
-    channel_ids = tuple(sorted(channels))
+    by_id = unpack_channels(snapshot.channels)
+    channel_ids = tuple(sorted(by_id))
+    channels = [by_id[channel_id] for channel_id in channel_ids]
     voice = 0
     special_users: set[int] = set()
-    for i, channel_id in enumerate(channel_ids):
-        channel = channels[channel_id]
+    for i, channel in enumerate(channels):
         if channel.type in (ChannelType.GUILD_VOICE, ChannelType.GUILD_STAGE_VOICE):
             voice |= 1 << i
         for overwrite in channel.overwrites:
@@ -87,7 +88,6 @@ def build_visibility(snapshot: Snapshot) -> VisibilityIndex:
     sponsors = {bot: snapshot.members.get(user) for bot, user in snapshot.sponsors().items()}
     return VisibilityIndex(
         channel_ids=channel_ids,
-        indices={channel_id: i for i, channel_id in enumerate(channel_ids)},
         all_channels=(1 << len(channel_ids)) - 1,
         guild_id=snapshot.required_guild.id,
         owner_id=snapshot.required_guild.owner_id,
@@ -95,8 +95,8 @@ def build_visibility(snapshot: Snapshot) -> VisibilityIndex:
             role.id for role in snapshot.roles.values() if role.permissions & P.ADMINISTRATOR
         )
         or _NOBODY,
-        view=_build_table(snapshot, channel_ids, P.VIEW_CHANNEL, -1),
-        connect=_build_table(snapshot, channel_ids, P.CONNECT, voice),
+        view=_build_table(snapshot, channels, P.VIEW_CHANNEL, -1),
+        connect=_build_table(snapshot, channels, P.CONNECT, voice),
         voice=voice,
         special_users=frozenset(special_users | sponsors.keys()) or _NOBODY,
         sponsors=sponsors or EMPTY,
@@ -104,22 +104,21 @@ def build_visibility(snapshot: Snapshot) -> VisibilityIndex:
 
 
 def _build_table(
-    snapshot: Snapshot, channel_ids: tuple[int, ...], permission: int, mask: int
+    snapshot: Snapshot, channels: list[Channel], permission: int, mask: int
 ) -> PermissionTable:
     """Build one permission's table. It is valid only for the channels in `mask`."""
-    channels = snapshot.channels
     guild_id = snapshot.required_guild.id
-    all_channels = (1 << len(channel_ids)) - 1
+    all_channels = (1 << len(channels)) - 1
     everyone_allow = everyone_deny = 0
     role_allow: dict[int, int] = {}
     role_deny: dict[int, int] = {}
     member_allow: dict[int, int] = {}
     member_deny: dict[int, int] = {}
-    for i, channel_id in enumerate(channel_ids):
+    for i, channel in enumerate(channels):
         bit = 1 << i
         if not mask & bit:
             continue
-        for overwrite in channels[channel_id].overwrites:
+        for overwrite in channel.overwrites:
             target = overwrite.id
             if overwrite.type == OverwriteType.MEMBER:
                 allow, deny = member_allow, member_deny

@@ -96,6 +96,7 @@ class Aggregate:
     __slots__ = (
         "_automod",
         "_call_state",
+        "_kept_until",
         "_member_cache",
         "_part_cache",
         "_render_cache",
@@ -126,6 +127,7 @@ class Aggregate:
         self._call_state: CallState | None = None
         self._automod: AutomodState | None = None
         self._tickets: dict[int, VoiceTicket] | None = None
+        self._kept_until: dict[int, float] | None = None
 
     @property
     def call_state(self) -> CallState:
@@ -149,6 +151,13 @@ class Aggregate:
         return self._tickets
 
     @property
+    def kept_until(self) -> dict[int, float]:
+        """When each temporary channel may be deleted if it is empty, created lazily."""
+        if self._kept_until is None:
+            self._kept_until = {}
+        return self._kept_until
+
+    @property
     def render_cache(self) -> dict[tuple[int, ...], RenderedGuild]:
         """Rendered parts by visible channels, created lazily and kept until `prune`."""
         if self._render_cache is None:
@@ -161,6 +170,11 @@ class Aggregate:
         if self._part_cache is None:
             self._part_cache = {}
         return self._part_cache
+
+    @property
+    def has_part_cache(self) -> bool:
+        """Whether `part_cache` has been used since `prune`, or has outlasted it."""
+        return self._part_cache is not None
 
     @property
     def member_cache(self) -> MemberCache:

@@ -53,7 +53,7 @@ from hearth.runtime.overload import is_sheddable
 from hearth.runtime.rate_limits import count_call
 from hearth.runtime.results import decode_value
 from hearth.runtime.runtime import Runtime
-from hearth.runtime.scopes import GuildScope, Params, Scope
+from hearth.runtime.scopes import LOCATION_PARAM, GuildScope, Params, Scope
 from hearth.runtime.state.activity import WRITE_METHODS
 from hearth.runtime.voice import load_voice_bots, reconcile_voice_states
 
@@ -359,6 +359,8 @@ def _spread(call: _Call) -> int:
 async def _dispatch_in_worker(
     call: _Call, leader: RpcClient, routing_id: int, read: RequestReader | None
 ) -> OperationResult:
+    if call.operation.scope.forwards_location:
+        call.params = {**call.params, LOCATION_PARAM: call.aggregate_id}
     if read is not None:
         try:
             call.content = await read(partial(_check_upload, call))

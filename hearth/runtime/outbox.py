@@ -118,6 +118,16 @@ class Outbox:
         self.finish(entries)
 
     @contextmanager
+    def delegating(self, aggregate_id: int, steps: Sequence[Step]) -> Generator[list[OutboxEntry]]:
+        """Yield entries to store with the block's write. The job runs them right after it."""
+        entries = self.claim(aggregate_id, steps)
+        with self.attempt(entries):
+            yield entries
+        if entries:
+            self.claimed.difference_update(entry.id for entry in entries)
+            self.wakeup.set()
+
+    @contextmanager
     def announcing(
         self, aggregate_id: int, user_ids: Collection[int]
     ) -> Generator[list[OutboxEntry]]:

@@ -4,6 +4,7 @@ The caller uses `encode_call`, the leader `handle_call`, and the caller `decode_
 placement provides the transport.
 """
 
+import sys
 from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import cache
 from typing import Any, TypeVar, cast
@@ -14,6 +15,7 @@ from msgspec.structs import force_setattr
 
 from hearth.core import errors
 from hearth.core.errors import ApiError, ErrorRow
+from hearth.core.guilds.channel_table import unpack_channels
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.files.attachments import Upload
@@ -202,9 +204,14 @@ def encode_snapshot(
     presences = {
         user_id: presence.for_user(user_id) for user_id, presence in snapshot.presences.items()
     }
-    rows = dict(snapshot.members.items())
     portable = msgspec.structs.replace(
-        snapshot, members=rows, users=users, presences=presences, joined=None, n=version
+        snapshot,
+        channels=unpack_channels(snapshot.channels),
+        members=dict(snapshot.members.items()),
+        users=users,
+        presences=presences,
+        joined=None,
+        n=version,
     )
     return _encode(portable)
 
@@ -226,10 +233,18 @@ def decode_snapshot(frame: bytes) -> Snapshot | None:
     snapshot = cast(Snapshot, _decoder(Snapshot)(small))
     members, values = snapshot.members, dict[object, object]()
     # The structs are frozen, but not shared yet.
+    if (guild := snapshot.guild) is not None:
+        values[guild.id] = guild.id
+        force_setattr(guild, "preferred_locale", sys.intern(guild.preferred_locale))
     for id, channel in snapshot.channels.items():
         force_setattr(channel, "id", id)
         force_setattr(channel, "parent_id", values.setdefault(channel.parent_id, channel.parent_id))
         force_setattr(channel, "guild_id", values.setdefault(channel.guild_id, channel.guild_id))
+    for id, role in snapshot.roles.items():
+        force_setattr(role, "id", id)
+        force_setattr(role, "guild_id", values.setdefault(role.guild_id, role.guild_id))
+        if id == role.guild_id:
+            force_setattr(role, "name", sys.intern(role.name))
     for _, member in _rows(parts["members"], Member):
         force_setattr(member, "guild_id", values.setdefault(member.guild_id, member.guild_id))
         if member.roles:

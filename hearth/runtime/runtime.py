@@ -38,13 +38,16 @@ from hearth.core.commits import (
     share_empty_tables,
     with_capped_bots,
     with_left_threads,
+    with_temporary_channels,
 )
 from hearth.core.encryption import NONCE_BYTES, seal, seal_ticket
 from hearth.core.errors import SHUTTING_DOWN, STORAGE_FULL, ApiError
 from hearth.core.events.base import Event
+from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.models import Guild, Snapshot
 from hearth.core.guilds.partial import borrow_members
 from hearth.core.ids import SnowflakeGenerator
+from hearth.core.messages.dms.models import DmChannel
 from hearth.core.messages.events import MessageAck, MessageCreate
 from hearth.core.messages.files.attachments import (
     Attachment,
@@ -108,6 +111,7 @@ from hearth.runtime.state.backups import BackupState
 from hearth.runtime.state.claims import ClaimsRuntime
 from hearth.runtime.state.email import EmailState
 from hearth.runtime.state.exports import ExportState
+from hearth.runtime.state.feeds import FeedState
 from hearth.runtime.state.files import FileState
 from hearth.runtime.state.huge_guilds import HugeGuildServices
 from hearth.runtime.state.imports import ImportsRuntime
@@ -229,6 +233,7 @@ class Runtime:
         self.claims = ClaimsRuntime()
         self.email = EmailState()
         self.exports = ExportState()
+        self.feeds = FeedState()
         self.files = FileState(blobs)
         self.huge_guilds = HugeGuildServices()
         self.imports = ImportsRuntime()
@@ -260,6 +265,8 @@ class Runtime:
         self.presence = PresenceDirectory(self)
         self.on_loaded: Callable[[Aggregate], None] = lambda aggregate: None
         """Called with each newly loaded aggregate, before its first commit."""
+        self.on_append: Callable[[], None] = lambda: None
+        """In a cluster: called in the task that has queued an entry for the message log."""
         self.commit_guard: Callable[[int], AbstractAsyncContextManager[object]] = nullcontext
         """Surrounds each transaction of an aggregate and its publication. May raise `ApiError`."""
         self.revocation_barrier: Callable[[], AbstractAsyncContextManager[object]] = nullcontext
@@ -311,6 +318,10 @@ class Runtime:
     def make_id(self) -> int:
         """Return a new snowflake."""
         return self.ids.generate(self.wall_ms())
+
+    def make_colocated_id(self, aggregate_id: int) -> int:
+        """Return a new snowflake in an aggregate's partition, so that both have the same leader."""
+        return self.ids.generate_congruent(self.wall_ms(), aggregate_id, PARTITIONS)
 
     # Aggregates
 
@@ -413,10 +424,7 @@ class Runtime:
                 if self.has_peers and (epoch is None or epochs.get(partition) != epoch):
                     self.log.close_aggregate(aggregate_id)
                     return aggregate  # The partition moved meanwhile, so the caller starts over.
-                self.aggregates[aggregate_id] = aggregate
-                for hook in self.load_hooks:
-                    hook(aggregate)
-                self.on_loaded(aggregate)
+                self._install(aggregate)
             for commit in self._buffered.pop(aggregate_id):
                 if leader is None or commit.version > aggregate.version:
                     self.receive(commit)
@@ -424,6 +432,12 @@ class Runtime:
         finally:
             self._buffered.pop(aggregate_id, None)
             del self._loading[aggregate_id]
+
+    def _install(self, aggregate: Aggregate) -> None:
+        self.aggregates[aggregate.id] = aggregate
+        for hook in self.load_hooks:
+            hook(aggregate)
+        self.on_loaded(aggregate)
 
     async def _read_snapshot(self, aggregate_id: int) -> Snapshot | None:
         # In a cluster, a cached user may be evicted during the read.
@@ -621,6 +635,7 @@ class Runtime:
         if self._commits_ended:
             raise ApiError(SHUTTING_DOWN, headers={"Retry-After": "1"})
         epoch, partition = self.require_led(aggregate), partition_of(aggregate.id)
+        save, events = with_temporary_channels(aggregate.snapshot, save, [*delete, *hide], events)
         self.partitions.writes[partition] += 1
 
         async def store_and_publish() -> Exception | None:
@@ -635,6 +650,8 @@ class Runtime:
                         await self.write([*save, *store_only, *entries], delete)
                         all_events = with_left_threads(aggregate.snapshot, removed, events)
                         self._publish(aggregate, epoch, all_saved, removed, all_events)
+                if any(type(each) is Channel and each.temporary for each in save):
+                    self.voice.temporary_channel_saved.set()
             except (ApiError, ConflictError) as exc:
                 return exc  # Raising would log an expected error as a failed task.
             finally:
@@ -715,6 +732,26 @@ class Runtime:
                 await self.write([*entities, *store_only, *entries], delete)
                 self.bus.publish(commit)
 
+    async def save_dm(self, dm: DmChannel, store_only: Sequence[Entity] = ()) -> None:
+        """Like `save`, for a new DM that is about to be used. Its leader needn't read it back.
+
+        Nothing waits after the write, so the caller's events share a batch with the joins.
+        """
+        dm_id, epochs = dm.channel.id, self.partitions.epochs
+        epoch = epochs.get(partition_of(dm_id))
+        await self.load_users(recipient.user_id for recipient in dm.recipients)
+        await self.save([dm.channel, *dm.recipients], aggregate_id=dm_id, store_only=store_only)
+        self.remember_channels(dm_id, [dm_id])
+        # Otherwise, another leader or another call may have changed the DM already.
+        is_still_led = epoch is not None and epoch == epochs.get(partition_of(dm_id))
+        if is_still_led and dm_id not in self.aggregates and dm_id not in self._loading:
+            aggregate, snapshot = Aggregate(self, dm_id), Snapshot.of_dm(dm, ())
+            aggregate.version = self._version_floor
+            share_empty_tables(snapshot)
+            aggregate.set_snapshot(self._share_users(snapshot))
+            self.log.open_new_dm(dm_id)
+            self._install(aggregate)
+
     def publish(
         self,
         aggregate: Aggregate,
@@ -789,6 +826,7 @@ class Runtime:
             self.pending_appends += 1
         if self.has_peers:
             self.partitions.writes[partition_of(aggregate.id)] += 1
+            self.on_append()
         return done
 
     def on_batch_written(self, results: Sequence[tuple[LogEntry, Exception | None]]) -> None:

@@ -48,14 +48,20 @@ from hearth.core.permissions import (
 )
 from hearth.core.rate_limits import Rate
 from hearth.core.threads.models import Thread
+from hearth.core.voice.temporary_channels import with_moderated_fields
+from hearth.runtime.admissions import greeting_steps
 from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.moderation.offboarding import offboard
+from hearth.runtime.moderation.role_offers import give_auto_role_on_release, stale_reaction_steps
 from hearth.runtime.moderation.undo import record_commit
 from hearth.runtime.rate_limits import PERSISTENT_WINDOW_S, count_call, refund_call
 from hearth.runtime.rollback import RollbackStack
 from hearth.runtime.runtime import Runtime
 
 Params = Mapping[str, int | str]
+
+LOCATION_PARAM = "located_in"
+"""The aggregate that the sender of a forwarded call has found. Clients can't set it."""
 
 
 class AuditDraft(msgspec.Struct, frozen=True, gc=False):
@@ -108,6 +114,9 @@ class Scope:
 
     token_in_path: ClassVar[bool] = False
     """Whether a token in the path identifies the caller, who then arrives as anonymous."""
+
+    forwards_location: ClassVar[bool] = False
+    """Whether `locate` takes `LOCATION_PARAM`, so that the leader doesn't repeat a query."""
 
     @classmethod
     async def locate(cls, runtime: Runtime, caller: Principal, params: Params) -> int:
@@ -418,20 +427,25 @@ class GuildScope(Scope):
                 *store_only,
                 *await record_commit(self.runtime, before, entries, save, removed),
             ]
+        save = [with_moderated_fields(before, each, self.caller.user_id) for each in save]
+        save, events = await give_auto_role_on_release(self.runtime, before, save, events)
         extra = await offboard(self.runtime, before, entries, save, removed)
         save, store_only, events = (
             [*save, *extra.save],
             [*store_only, *extra.store_only],
             [*events, *extra.events],
         )
-        await self.runtime.commit(
-            self.aggregate,
-            [*save, *entries],
-            delete,
-            [*events, *(AuditLogEntryCreate(entry) for entry in entries)],
-            store_only,
-            hide,
-        )
+        steps = greeting_steps(before, save, store_only)
+        steps += stale_reaction_steps(before, save, removed, self.params.get("message_id"))
+        with self.runtime.outbox.delegating(self.aggregate.id, steps) as follow_ups:
+            await self.runtime.commit(
+                self.aggregate,
+                [*save, *entries],
+                delete,
+                [*events, *(AuditLogEntryCreate(entry) for entry in entries)],
+                [*store_only, *follow_ups],
+                hide,
+            )
 
     async def write_audit(self, audit: AuditDraft) -> None:
         """Store and publish an audit entry for a change outside SQL; needs no lock."""

@@ -10,7 +10,11 @@ from hearth.runtime.runtime import Runtime
 
 async def load_user_settings(runtime: Runtime, user_id: int) -> UserSettingsPatch:
     """Return the settings that a user has changed."""
-    data = await runtime.metadata.setting(user_id, JSON_SETTINGS)
+    return decode_user_settings(await runtime.metadata.setting(user_id, JSON_SETTINGS))
+
+
+def decode_user_settings(data: bytes | None) -> UserSettingsPatch:
+    """Return the settings in a stored value, if there is one."""
     return msgspec.json.decode(data or b"{}", type=UserSettingsPatch)
 
 
@@ -19,4 +23,4 @@ async def load_settings_of_users(
 ) -> dict[int, UserSettingsPatch]:
     """Like `load_user_settings`, in one query. Users who have changed nothing are omitted."""
     rows = await runtime.metadata.settings_of_users(user_ids, JSON_SETTINGS) if user_ids else []
-    return {row.user_id: msgspec.json.decode(row.data, type=UserSettingsPatch) for row in rows}
+    return {row.user_id: decode_user_settings(row.data) for row in rows}

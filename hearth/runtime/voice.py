@@ -30,6 +30,7 @@ from hearth.core.voice.events import (
 from hearth.core.voice.models import Call, StageInstance, VoiceChannel, VoiceState
 from hearth.core.voice.permissions import VoiceTicket, reconcile_state
 from hearth.core.voice.placement import room_node_id
+from hearth.core.voice.temporary_channels import EMPTY_GRACE_S, RECONNECT_GRACE_S
 from hearth.core.voice.tokens import sign_token
 from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.runtime import Runtime
@@ -58,6 +59,7 @@ def apply_voice_changes(
     assert snapshot is not None
     for change in changes:
         _remember(runtime, snapshot, change, by_moderator=by_moderator, is_lost=is_lost)
+        _keep_temporary_channel(runtime, aggregate, change, is_lost=is_lost)
     states = dict(snapshot.voice_states)
     save: list[Entity] = []
     delete: list[Entity] = []
@@ -123,6 +125,22 @@ def _remember(
         runtime.voice.departures.record_departure(departure)
     if after is not None:
         runtime.voice.departures.record_join(after)
+
+
+def _keep_temporary_channel(
+    runtime: Runtime, aggregate: Aggregate, change: VoiceStateChange, *, is_lost: bool
+) -> None:
+    """Give a user who leaves a temporary channel time to return."""
+    before, after = change
+    if before is None or (after is not None and after.channel_id == before.channel_id):
+        return
+    channel = aggregate.snapshot and aggregate.snapshot.channels.get(before.channel_id)
+    if channel is None or channel.temporary is None or aggregate.user(before.user_id).bot:
+        return
+    now = runtime.clock.now()
+    promised = aggregate.kept_until.get(channel.id, now + RECONNECT_GRACE_S)
+    grace_s = RECONNECT_GRACE_S if is_lost else EMPTY_GRACE_S
+    aggregate.kept_until[channel.id] = max(promised, now + grace_s)
 
 
 def occasion_of(snapshot: Snapshot, channel_id: int) -> int | None:
@@ -307,12 +325,12 @@ def _has_read_only_owner(runtime: Runtime, snapshot: Snapshot, bot_id: int) -> b
     return is_read_only(snapshot, owner, runtime.wall_ms())
 
 
-def node_for(runtime: Runtime, aggregate: Aggregate, channel_id: int) -> str:
-    """Return the node for a user who enters a channel. Only a cluster has nodes."""
+def node_for(runtime: Runtime, aggregate: Aggregate, channel_id: int, nearby: str | None) -> str:
+    """Return the node for a user in the region `nearby`. Only a cluster has nodes."""
     if runtime.voice.nodes is None or aggregate.snapshot is None:
         return ""
     return room_node_id(aggregate.snapshot, channel_id) or runtime.voice.nodes.place_room(
-        aggregate.snapshot, channel_id
+        aggregate.snapshot, channel_id, nearby
     )
 
 

@@ -1,4 +1,4 @@
-"""Sets up link previews, unless they are disabled."""
+"""Sets up link previews and feeds, unless they are disabled."""
 
 from hearth.actions.messages.previews.fetch import PreviewFetcher
 from hearth.actions.messages.previews.unfurl import LinkUnfurler
@@ -21,7 +21,9 @@ def start_previews(live: LiveSettings, runtime: Runtime) -> None:
 
 
 def configure_previews(config: Config, runtime: Runtime) -> None:
-    """Enable or disable link previews and webhook image downloads."""
+    """Enable or disable link previews, feeds and webhook image downloads."""
+    runtime.feeds.web = _create_client(config) if config.previews.enabled else None
+    runtime.feeds.wakeup.set()
     if config.previews.enabled:
         previews = LinkUnfurler(runtime, create_page_reader(config, runtime))
         runtime.messages.preview_links, runtime.webhooks.download = (
@@ -37,6 +39,10 @@ def configure_previews(config: Config, runtime: Runtime) -> None:
 
 def create_page_reader(config: Config, runtime: Runtime) -> PreviewFetcher:
     """Return a reader of the pages that these settings allow."""
+    return PreviewFetcher(runtime, _create_client(config))
+
+
+def _create_client(config: Config) -> HttpWebClient:
     blocked = config.previews.refused_domains
     if config.gifs.client_key:
         # This also covers redirects, other pages' images, webhook avatars and old proxy URLs.
@@ -44,4 +50,4 @@ def create_page_reader(config: Config, runtime: Runtime) -> PreviewFetcher:
     outbound = OutboundPolicy(
         config.outside.allowed_hosts, blocked=blocked, proxy=config.outside.proxy
     )
-    return PreviewFetcher(runtime, HttpWebClient(outbound))
+    return HttpWebClient(outbound)

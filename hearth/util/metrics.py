@@ -118,10 +118,14 @@ class Metrics:
 
 
 _MERGE_FUNCTIONS: Mapping[str, Callable[[float, float], float]] = {
+    "hearth_cluster_clock_offset_seconds": lambda a, b: max(a, b, key=abs),
+    "hearth_cluster_engine_round_trip_seconds": max,
     "hearth_cluster_epoch": max,
     "hearth_cluster_lag_seconds": max,
     "hearth_cluster_linked": min,
     "hearth_cluster_broken_links": max,
+    "hearth_cluster_mtu_links": max,
+    "hearth_cluster_node_fault": max,
     "hearth_cluster_owner": max,
     "hearth_cluster_stepped_down": max,
     "hearth_homes": max,

@@ -207,7 +207,10 @@ async def submit_join_request(scope: ApplicantScope, body: JoinRequestForm) -> J
     else:
         request = replace(request, status=APPROVED)
         member = replace(scope.member, holds=scope.member.holds & ~Hold.RULES)
-        async with follow_up(scope, *join_message_steps(scope, member)) as entries:
+        arrival = None
+        if guild.greeting_text:
+            arrival = await runtime.metadata.get_join_source(guild.id, caller_id)
+        async with follow_up(scope, *join_message_steps(scope, member, arrival)) as entries:
             await scope.commit(
                 save=[member],
                 delete=[request],

@@ -26,29 +26,21 @@ from hearth.core.community.onboarding import (
     PromptForm,
     onboarding_object,
 )
+from hearth.core.community.role_offers import (
+    find_role_problem,
+    role_form_problem,
+    self_assignable_roles,
+)
 from hearth.core.errors import ONBOARDING_EMPTY, ApiError, invalid_form
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.events import GuildMemberUpdate
 from hearth.core.guilds.members import COMPLETED_ONBOARDING, STARTED_ONBOARDING, Member
-from hearth.core.guilds.models import Snapshot
 from hearth.core.operations import operation
 from hearth.core.patch import diff_fields
-from hearth.core.permissions import MFA_PERMISSIONS, P, outranks
+from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
 from hearth.core.validation import FormProblem
 from hearth.runtime.scopes import AuditDraft, GuildScope
-
-MODERATOR_PERMISSIONS = (
-    MFA_PERMISSIONS
-    | P.MODERATE_MEMBERS
-    | P.MANAGE_NICKNAMES
-    | P.MANAGE_EVENTS
-    | P.VIEW_AUDIT_LOG
-    | P.MUTE_MEMBERS
-    | P.DEAFEN_MEMBERS
-    | P.MOVE_MEMBERS
-)
-"""A role with any of these permissions cannot be self-assigned."""
 
 
 @operation("GET", "/guilds/{guild_id}/onboarding")
@@ -114,7 +106,7 @@ async def put_onboarding_responses(scope: GuildScope, body: AnswersPut) -> Answe
     if problems := list(_answer_problems(welcome, chosen)):
         raise invalid_form(*problems)
     # A role may have gained moderator permissions since it was offered.
-    options, assignable = _available_options(welcome), _self_assignable_roles(scope.snapshot)
+    options, assignable = _available_options(welcome), self_assignable_roles(scope.snapshot)
 
     def roles_of(option_ids: tuple[int, ...]) -> set[int]:
         option_role_ids = {role for i in option_ids if i in options for role in options[i].role_ids}
@@ -205,18 +197,6 @@ def _build_prompts(
     return tuple(prompts)
 
 
-def _self_assignable_roles(snapshot: Snapshot) -> set[int]:
-    """Return the roles that grant no moderator permissions, even through channel overwrites."""
-    overwrites = (
-        overwrite for channel in snapshot.channels.values() for overwrite in channel.overwrites
-    )
-    roles = (role for role in snapshot.roles.values() if not role.managed)
-    unprivileged = {role.id for role in roles if not role.permissions & MODERATOR_PERMISSIONS}
-    return unprivileged - {
-        overwrite.id for overwrite in overwrites if overwrite.allow & MODERATOR_PERMISSIONS
-    }
-
-
 def _role_problems(
     scope: GuildScope, before: WelcomeSettings, after: WelcomeSettings
 ) -> Iterator[FormProblem]:
@@ -227,7 +207,7 @@ def _role_problems(
     snapshot, caller, assignable = (
         scope.snapshot,
         scope.member,
-        _self_assignable_roles(scope.snapshot),
+        self_assignable_roles(scope.snapshot),
     )
     stored = {
         role for prompt in before.prompts for option in prompt.options for role in option.role_ids
@@ -240,10 +220,5 @@ def _role_problems(
                 role = snapshot.roles.get(role_id)
                 if role_id in stored and (role is None or not is_enabling):
                     continue
-                if role is None or role.managed or role_id == scope.guild.id:
-                    yield path, "ROLE_UNKNOWN", f"Role {role_id} cannot be given."
-                elif caller is not None and not outranks(snapshot, caller, role):
-                    yield path, "ROLE_TOO_HIGH", f"{role.name} is not below your highest role."
-                elif role_id not in assignable:
-                    text = f"{role.name} has moderator permissions, so it cannot be an option."
-                    yield path, "ROLE_TOO_POWERFUL", text
+                if problem := find_role_problem(snapshot, caller, role_id, assignable):
+                    yield role_form_problem(snapshot, path, role_id, problem)

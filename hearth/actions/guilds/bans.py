@@ -35,7 +35,7 @@ from hearth.core.guilds.members import Member
 from hearth.core.idempotency import Action
 from hearth.core.ids import created_ms, first_id
 from hearth.core.messages.models import Message
-from hearth.core.messages.sweeps import MessageSweep
+from hearth.core.messages.sweeps import MessageSweep, swept_user_ids
 from hearth.core.moderation.undo.models import ModeratorAction
 from hearth.core.operations import SYSTEM, operation
 from hearth.core.outbox import OutboxEntry
@@ -315,7 +315,8 @@ async def _run_sweeps(scope: GuildScope, sweeps: list[BanSweep]) -> None:
     }
 
     def action_of(message: Message) -> ModeratorAction | None:
-        return actions.get(sweeps_by_user[message.author_id].action_id or 0)
+        user_id = next(id for id in swept_user_ids(message) if id in sweeps_by_user)
+        return actions.get(sweeps_by_user[user_id].action_id or 0)
 
     oldest = min(sweep.oldest for sweep in sweeps)
     for channel_id in await channels_active_since(scope, oldest):

@@ -27,6 +27,7 @@ from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.channels import (
     COMMON_SETTINGS,
     EMPTY_NAME_PROBLEM,
+    LOBBY_PROBLEM,
     MAX_CHANNEL_OVERWRITES,
     MAX_CHANNELS_PER_CATEGORY,
     MAX_GUILD_CHANNELS,
@@ -161,6 +162,8 @@ async def update_channel(scope: ChannelScope, body: ChannelPatch) -> AnyChannel:
         )
     after = replace(before, **values, **forum_values(scope, kind, body, before))
     await _commit_change(scope, before, after)
+    if after.temporary and scope.aggregate.snapshot:
+        after = scope.aggregate.snapshot.channels[after.id]  # The commit derives its overwrites.
     return _render_channel(scope, after)
 
 
@@ -170,6 +173,12 @@ def _reject_inapplicable_restrictions(scope: ChannelScope, body: ChannelPatch) -
     if body.locked and not channel.is_thread:
         text = "Only threads can be locked. Deny SEND_MESSAGES instead."
         raise invalid_form((("locked",), "CHANNEL_TYPE_INVALID", text))
+    if body.creates_rooms and (
+        channel.type != ChannelType.GUILD_VOICE
+        or channel.temporary
+        or channel.id == scope.guild.afk_channel_id
+    ):
+        raise invalid_form(LOBBY_PROBLEM)
     if channel.is_thread or scope.snapshot.guild is None:
         text = "Threads and DMs can't have this setting. A thread follows its channel."
         if body.permission_overwrites:
@@ -306,6 +315,7 @@ def synced_channels(snapshot: Snapshot, category: Channel) -> list[Channel]:
     """Return the channels of a category that have the same overwrites as the category.
 
     Their order does not matter, nor do empty ones. (Reference, "Permission syncing".)
+    Temporary channels follow their category in another way.
     """
     if category.type != ChannelType.GUILD_CATEGORY:
         return []
@@ -313,7 +323,9 @@ def synced_channels(snapshot: Snapshot, category: Channel) -> list[Channel]:
     return [
         channel
         for channel in snapshot.channels.values()
-        if channel.parent_id == category.id and _effective_overwrites(channel) == same
+        if channel.parent_id == category.id
+        and channel.temporary is None
+        and _effective_overwrites(channel) == same
     ]
 
 

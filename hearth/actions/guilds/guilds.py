@@ -43,6 +43,7 @@ from hearth.core.permissions import ALL_PERMISSIONS, DEFAULT_PERMISSIONS, P
 from hearth.core.rate_limits import Rate
 from hearth.core.users.auth.models import ACTIVE
 from hearth.core.validation import FormProblem
+from hearth.core.voice.temporary_channels import is_lobby
 from hearth.runtime.follow_ups import batch_step, follow_up
 from hearth.runtime.maintenance import erase_guild_batch
 from hearth.runtime.refetch import refetch
@@ -308,6 +309,9 @@ def _channel_problems(
             problems.append(((name,), "CHANNEL_INVALID", "Channel does not exist."))
         elif channel.type not in types:
             problems.append(((name,), "CHANNEL_INVALID_TYPE", "The channel has the wrong type."))
+        elif channel.temporary or is_lobby(channel):
+            text = "Choose a channel that isn't a voice room and doesn't create rooms."
+            problems.append(((name,), "CHANNEL_INVALID_TYPE", text))
     return problems
 
 

@@ -1,5 +1,6 @@
 """Invites: create, show, revoke and accept (Discord reference, "Invite resource")."""
 
+import asyncio
 import secrets
 import string
 from collections.abc import Sequence
@@ -10,6 +11,7 @@ from msgspec.structs import replace
 
 from hearth.actions.guilds.invite_targets import read_new_targets
 from hearth.actions.guilds.join import JoinOptions, join_guild, require_invites_enabled
+from hearth.actions.guilds.memberships import load_join_facts
 from hearth.actions.guilds.roles import check_role_change
 from hearth.core.commits import Entity
 from hearth.core.community.models import APPROVED, MANUAL_APPROVAL_FEATURE, JoinRequest, VanityUrl
@@ -50,7 +52,14 @@ from hearth.core.rate_limits import Rate
 from hearth.core.users.models import user_json
 from hearth.runtime.moderation.paused import is_invite_paused
 from hearth.runtime.runtime import Runtime
-from hearth.runtime.scopes import AuditDraft, ChannelScope, GuildScope, Params, PublicScope
+from hearth.runtime.scopes import (
+    LOCATION_PARAM,
+    AuditDraft,
+    ChannelScope,
+    GuildScope,
+    Params,
+    PublicScope,
+)
 
 MAX_GUILD_INVITES = 1000
 
@@ -71,6 +80,8 @@ INVITABLE_TYPES = frozenset(
 
 
 async def _resolve_guild_id(runtime: Runtime, params: Params) -> int:
+    if LOCATION_PARAM in params:  # Each handler reads the invite again, and checks its guild.
+        return int(params[LOCATION_PARAM])
     code = str(params["code"])
     resolved = await runtime.metadata.invite(code) or await runtime.metadata.vanity_url(
         code.lower()
@@ -83,6 +94,8 @@ async def _resolve_guild_id(runtime: Runtime, params: Params) -> int:
 class InviteScope(GuildScope):
     """Admits members of the invite's guild."""
 
+    forwards_location = True
+
     @classmethod
     async def locate(cls, runtime: Runtime, caller: Principal, params: Params) -> int:
         return await _resolve_guild_id(runtime, params)
@@ -90,6 +103,8 @@ class InviteScope(GuildScope):
 
 class InviteeScope(GuildScope):
     """Admits any user with the invite code. Non-members have no permissions."""
+
+    forwards_location = True
 
     @classmethod
     async def locate(cls, runtime: Runtime, caller: Principal, params: Params) -> int:
@@ -258,11 +273,10 @@ async def accept_invite(scope: InviteeScope, code: str) -> InviteObject:
     if invite := await _find_accepted_invite(runtime, snapshot, scope.caller.user_id, code):
         with suppress(ApiError):
             invite, _, _ = await _require_usable(scope, code)
+    elif member is not None:
+        invite, _, _ = await _require_usable(scope, code)
     else:
-        invite, _, vanity = await _require_usable(scope, code)
-        member = member or await join_guild(
-            scope, scope.caller.user_id, await _join_options(scope, invite, vanity)
-        )
+        invite, member = await join_with_invite(scope, code)
     rendered = await _render_invite(runtime, invite, snapshot, counts=counts)
     rendered.new_member = scope.member is None and member is not None
     rendered.is_member = member is not None
@@ -279,13 +293,14 @@ async def _find_accepted_invite(
     if user_id in snapshot.members:
         source = await metadata.get_join_source(guild.id, user_id)
         is_accepted = source is not None and source.code == code
+    elif MANUAL_APPROVAL_FEATURE not in guild.features:
+        is_accepted = False
     else:
         request = await metadata.user_join_request(guild.id, user_id)
         is_accepted = (
             request is not None
             and request.invite_code == code
             and request.status != APPROVED
-            and MANUAL_APPROVAL_FEATURE in guild.features
             and not await metadata.bans_for_users(guild.id, [user_id])
         )
     if not is_accepted:
@@ -312,16 +327,19 @@ async def _require_accepted_invite(
     raise ApiError(UNKNOWN_INVITE)
 
 
-async def join_with_new_account(
-    scope: InviteeScope, code: str, save: Sequence[Entity], delete: Sequence[Entity]
-) -> None:
-    """Accept an invite, and store the caller's account in the same transaction."""
-    invite, _, vanity = await _require_usable(scope, code)
+async def join_with_invite(
+    scope: InviteeScope, code: str, save: Sequence[Entity] = (), delete: Sequence[Entity] = ()
+) -> tuple[Invite, Member | None]:
+    """Add the caller, as `join_guild` does. A new account's rows join the same transaction."""
+    user_id = scope.caller.user_id
+    (invite, _, vanity), facts = await asyncio.gather(
+        _require_usable(scope, code), load_join_facts(scope.runtime, scope.guild.id, user_id)
+    )
     options = await _join_options(scope, invite, vanity)
     options = replace(
         options, store_only=[*save, *options.store_only], delete=[*delete, *options.delete]
     )
-    await join_guild(scope, scope.caller.user_id, options)
+    return invite, await join_guild(scope, user_id, options, facts)
 
 
 async def _require_usable(

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from msgspec import Struct
 from msgspec.structs import replace
 
-from hearth.actions.guilds.memberships import begin_memberships, require_not_banned
+from hearth.actions.guilds.memberships import begin_memberships, load_join_facts, require_not_banned
 from hearth.actions.guilds.raid_detection import count_join, count_queued_members, is_raid_active
 from hearth.actions.messages.automod import find_profile_violation, with_hold
 from hearth.actions.messages.automod_actions import executing_after
@@ -24,6 +24,7 @@ from hearth.core.errors import INVITES_PAUSED, MAX_GUILDS, MAX_MEMBERS, ApiError
 from hearth.core.events.base import Event
 from hearth.core.guilds.channels import TEXT_CHANNELS
 from hearth.core.guilds.events import ChannelUpdate, GuildMemberAdd, GuildUpdate
+from hearth.core.guilds.join_facts import JoinFacts
 from hearth.core.guilds.member_overwrites import without_access
 from hearth.core.guilds.members import (
     BYPASSES_VERIFICATION,
@@ -33,7 +34,7 @@ from hearth.core.guilds.members import (
 )
 from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.models import MessageType
-from hearth.core.moderation.member_records import JoinSource
+from hearth.core.moderation.member_records import GreetingState, JoinSource
 from hearth.core.moderation.raids import MAX_RAID_QUEUE_SIZE
 from hearth.core.permissions import P, outranks, resolve_permissions
 from hearth.runtime.follow_ups import follow_up
@@ -67,14 +68,17 @@ class JoinOptions(Struct, frozen=True, kw_only=True):
     events: Sequence[Event] = ()
 
 
-async def join_guild(scope: GuildScope, user_id: int, options: JoinOptions) -> Member | None:
+async def join_guild(
+    scope: GuildScope, user_id: int, options: JoinOptions, facts: JoinFacts | None = None
+) -> Member | None:
     """Add a new member, or return None if the user must apply first.
 
-    The caller must hold the guild lock. The member is put on hold if the guild has rules to accept
-    or is being raided.
+    The caller must hold the guild lock, and may have loaded the `facts` under it. The member is put
+    on hold if the guild has rules to accept or is being raided.
     """
     runtime = scope.runtime
-    await _validate_join(scope, user_id, options)
+    facts = facts or await load_join_facts(runtime, scope.guild.id, user_id)
+    _validate_join(scope, facts, options)
     if (
         MANUAL_APPROVAL_FEATURE in scope.guild.features
         and not options.approved
@@ -83,7 +87,7 @@ async def join_guild(scope: GuildScope, user_id: int, options: JoinOptions) -> M
         await _start_join_request(scope, user_id, options)
         return None
     holds = 0
-    departure = await runtime.sanctions.departure(scope.guild.id, user_id)
+    departure = facts.departure
     screened = not options.approved and not options.expected
     if screened and (await count_join(scope, user_id) or (departure and departure.queued)):
         holds |= Hold.QUEUE
@@ -103,12 +107,16 @@ async def join_guild(scope: GuildScope, user_id: int, options: JoinOptions) -> M
         holds |= Hold.RULES
     flags = member.flags | (STARTED_ONBOARDING if ONBOARDING_FEATURE in features else 0)
     member = replace(member, holds=member.holds | holds, flags=flags)
-    async with begin_memberships(scope, [member]) as admission:
-        return await _commit_join(scope, admission.members[0], options, admission.entries)
+    async with begin_memberships(scope, [member], facts=[facts]) as admission:
+        return await _commit_join(scope, admission.members[0], facts, options, admission.entries)
 
 
 async def _commit_join(
-    scope: GuildScope, member: Member, options: JoinOptions, entries: Sequence[Entity]
+    scope: GuildScope,
+    member: Member,
+    facts: JoinFacts,
+    options: JoinOptions,
+    entries: Sequence[Entity],
 ) -> Member:
     """Store and announce a new member, after AutoMod has checked their profile."""
     runtime, user_id = scope.runtime, member.user_id
@@ -121,6 +129,7 @@ async def _commit_join(
         user_id=user_id,
         code=options.invite_code,
         inviter_id=options.inviter_id,
+        greeting=_greeting_state(scope, member, facts.earlier_source),
     )
     save: list[Entity] = [member]
     events: list[Event] = [GuildMemberAdd(member)]
@@ -133,16 +142,25 @@ async def _commit_join(
         await scope.commit(save=stale, events=[*map(ChannelUpdate, stale)])
     async with (
         executing_after(scope, user_id, [violation] if violation else [], None),
-        follow_up(scope, *join_message_steps(scope, member)) as greeting,
+        follow_up(scope, *join_message_steps(scope, member, arrival)) as notices,
     ):
         await scope.commit(
             save=save,
             delete=options.delete,
-            store_only=[arrival, *options.store_only, *greeting, *entries],
+            store_only=[arrival, *options.store_only, *notices, *entries],
             audit=options.audit,
             events=[*events, *options.events],
         )
     return member
+
+
+def _greeting_state(scope: GuildScope, member: Member, earlier: JoinSource | None) -> int:
+    """Return whether a joining member is to be greeted."""
+    if scope.guild.greeting_text is None:
+        # The guild may have a greeting by the time it admits the member.
+        return GreetingState.DUE if member.holds else GreetingState.NONE
+    was_greeted = earlier is not None and earlier.greeting == GreetingState.DONE
+    return GreetingState.DONE if was_greeted else GreetingState.DUE
 
 
 def require_invites_enabled(snapshot: Snapshot, wall_ms: int, *, by_bot: bool = False) -> None:
@@ -153,10 +171,10 @@ def require_invites_enabled(snapshot: Snapshot, wall_ms: int, *, by_bot: bool = 
         raise ApiError(INVITES_PAUSED)
 
 
-async def _validate_join(scope: GuildScope, user_id: int, options: JoinOptions) -> None:
+def _validate_join(scope: GuildScope, facts: JoinFacts, options: JoinOptions) -> None:
     """Raise an error if a user is banned, or if a pause or a limit keeps them out."""
-    metadata, now = scope.runtime.metadata, scope.runtime.wall_ms()
-    await require_not_banned(scope.runtime, scope.guild.id, user_id)  # Nor can they apply.
+    now = scope.runtime.wall_ms()
+    require_not_banned(facts)  # Nor can they apply.
     if not options.approved:
         require_invites_enabled(scope.snapshot, now, by_bot=options.member is not None)
         if (
@@ -167,7 +185,7 @@ async def _validate_join(scope: GuildScope, user_id: int, options: JoinOptions) 
             raise ApiError(INVITES_PAUSED)
     if len(scope.snapshot.members) >= MAX_GUILD_MEMBERS:
         raise ApiError(MAX_MEMBERS)
-    if len(await metadata.user_guild_ids(user_id)) >= MAX_GUILDS_PER_USER:
+    if facts.guild_count >= MAX_GUILDS_PER_USER:
         raise ApiError(MAX_GUILDS)
 
 
@@ -198,12 +216,17 @@ def _grantable_roles(snapshot: Snapshot, options: JoinOptions, wall_ms: int) -> 
     return tuple(role.id for role in roles if role and outranks(snapshot, inviter, role))
 
 
-def join_message_steps(scope: GuildScope, member: Member) -> list[Step]:
-    """Return the follow-up that announces a new member, if the guild wants that."""
+def join_message_steps(
+    scope: GuildScope, member: Member, arrival: JoinSource | None = None
+) -> list[Step]:
+    """Return the follow-up that announces a new member, unless a greeting in a channel does."""
     guild, runtime = scope.guild, scope.runtime
     channel = scope.snapshot.channels.get(guild.system_channel_id or 0)
     if channel is None or channel.type not in TEXT_CHANNELS:
         return []
     if guild.system_channel_flags & NO_JOIN_MESSAGES or member.is_read_only(runtime.wall_ms()):
+        return []
+    is_due = arrival is not None and arrival.greeting == GreetingState.DUE
+    if is_due and guild.greeting_text and guild.greeting_channel_id:
         return []
     return [system_message_step(scope, channel.id, MessageType.USER_JOIN, author_id=member.user_id)]

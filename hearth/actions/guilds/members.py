@@ -1,6 +1,7 @@
 """Members of a guild: read, change and remove (Discord reference, "Guild resource")."""
 
 import asyncio
+from bisect import insort
 from collections.abc import Sequence
 from typing import Any
 
@@ -24,6 +25,7 @@ from hearth.core.errors import (
 )
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.events import GuildMemberRemove, GuildMemberUpdate
+from hearth.core.guilds.member_search import NameQuery
 from hearth.core.guilds.member_table import page_member_ids, scan_traits
 from hearth.core.guilds.members import (
     BYPASSES_VERIFICATION,
@@ -39,6 +41,7 @@ from hearth.core.guilds.members import (
     MyNick,
     member_object,
 )
+from hearth.core.messages.search.users import NameRank
 from hearth.core.operations import operation
 from hearth.core.patch import FieldChange, diff_fields
 from hearth.core.permissions import P, outranks, resolve_permissions
@@ -256,10 +259,36 @@ async def require_members_intent(scope: GuildScope) -> None:
 @operation("GET", "/guilds/{guild_id}/members/search", rate=Rate(10, per=10), anywhere=True)
 async def search_guild_members(scope: GuildScope, query: MemberSearchQuery) -> list[MemberObject]:
     """Search members by a prefix of their username, display name or nickname."""
-    return [
-        _render_member(scope, member)
-        for member in await find_members_by_prefix(scope, query.query, query.limit)
-    ]
+    members = await find_members(scope, query.query, query.limit, match_part=query.match_part)
+    return [_render_member(scope, member) for member in members]
+
+
+async def find_members(
+    scope: GuildScope, text: str, limit: int, *, match_part: bool
+) -> list[Member]:
+    """Return up to `limit` members by any part of a name, or as on Discord, by its start."""
+    if match_part:
+        return [member for _, member in await rank_members(scope, text, limit)]
+    return await find_members_by_prefix(scope, text, limit)
+
+
+async def rank_members(scope: GuildScope, text: str, limit: int) -> list[tuple[NameRank, Member]]:
+    """Return the members whose names contain each word of `text`, best match first."""
+    query = NameQuery(text)
+    members = scope.snapshot.members
+    best: list[tuple[NameRank, int]] = []
+    for chunk in scope.aggregate.member_cache.folded_names(scope.snapshot):
+        # A short text matches most members, and ranking takes far longer than this test.
+        required = query.required_text(best[-1][0] if len(best) == limit else None)
+        for user_id, names in chunk:
+            if required not in names:
+                continue
+            if rank := query.rank(scope.aggregate.user(user_id).username, names):
+                insort(best, (rank, user_id))
+                del best[limit:]
+        await asyncio.sleep(0)
+    scope.authorize()  # The caller can leave during the scan, and so can the others.
+    return [(rank, members[user_id]) for rank, user_id in best if user_id in members]
 
 
 async def find_members_by_prefix(scope: GuildScope, prefix: str, limit: int) -> list[Member]:

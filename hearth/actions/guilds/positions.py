@@ -140,7 +140,7 @@ async def bulk_update_guild_channels(
     leaving = {
         item.id
         for item in body
-        if item.id in channels and item.parent_id not in (UNSET, channels[item.id].parent_id)
+        if item.id in channels and item.parent_id not in (UNSET, channels[item.id or 0].parent_id)
     }
     for index, item in enumerate(body):
         if item.id is None:

@@ -30,6 +30,7 @@ from hearth.core.guilds.events import (
 from hearth.core.guilds.models import Snapshot
 from hearth.core.imports.foreign import ForeignChannel, ForeignGuild, ForeignUser, ImportLoss
 from hearth.core.imports.ports import ImportSourceError
+from hearth.core.imports.role_menus import convert_role_menus
 from hearth.core.imports.sanitize import LossTracker, valid_id
 from hearth.core.imports.structure import StructureBuilder, collect_ids, convert_guild
 from hearth.core.messages.erasure.models import DELETED_NAME
@@ -98,7 +99,7 @@ async def predict_losses(
 async def prepare_guild(
     converter: ImportConverter, foreign: ForeignGuild, owner_id: int
 ) -> list[Entity]:
-    """Return a guild with its images and @everyone, for `Runtime.save`."""
+    """Return a guild with its images, @everyone and role menus, for `Runtime.save`."""
     runtime = converter.runtime
     guild, everyone = convert_guild(foreign, owner_id, converter.losses)
     assets: list[Asset] = []
@@ -109,7 +110,7 @@ async def prepare_guild(
     await runtime.load_users([owner_id])
     if await is_guild_id_taken(runtime, guild.id):
         raise ImportSourceError("guild_id_taken", guild.name)
-    return [guild, everyone, *assets]
+    return [guild, everyone, *assets, *convert_role_menus(foreign)]
 
 
 async def prepare_structure(

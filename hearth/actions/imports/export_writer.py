@@ -15,6 +15,7 @@ from hearth.actions.community.welcome_screens import (
     get_guild_new_member_welcome,
     get_guild_welcome_screen,
 )
+from hearth.actions.imports.feeds import export_feeds
 from hearth.actions.messages.render import decode_messages
 from hearth.actions.moderation.automod_rules import list_auto_moderation_rules
 from hearth.core.errors import UNKNOWN_GUILD, ApiError
@@ -35,12 +36,13 @@ from hearth.core.imports.export_serializers import (
 from hearth.core.imports.foreign import ForeignBan, ForeignMember, ForeignUser
 from hearth.core.messages.files.attachments import Attachment
 from hearth.core.messages.files.blobs import BlobNotFoundError
-from hearth.core.messages.log import MessageMarks
+from hearth.core.messages.log import MarkCount, MessageMarks
 from hearth.core.messages.models import Message, message_user_ids
 from hearth.core.operations import SYSTEM, Handler, operation_of
 from hearth.core.operator.exports import ExportProgress
 from hearth.core.serialization import decode_query, encode, timestamp
 from hearth.core.users.models import user_object
+from hearth.core.voice.temporary_channels import without_temporary_channels
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
 from hearth.util.zip_writer import ZipWriter
@@ -102,6 +104,7 @@ class _ExportWriter:
         snapshot = await self._get_snapshot(members=None)
         await self._load_images(guild_image_paths(snapshot))
         guild = serialize_guild(snapshot, self._images)
+        guild.feeds = await export_feeds(runtime, snapshot)
         await archive.write(export_format.GUILD, _pretty_json(to_export_json(guild)))
         await self._write_settings()
         await self._write_members(snapshot)
@@ -120,7 +123,7 @@ class _ExportWriter:
         snapshot = (await self._runtime.load_aggregate(self._guild_id, members=members)).snapshot
         if snapshot is None:
             raise ApiError(UNKNOWN_GUILD)
-        return snapshot
+        return without_temporary_channels(snapshot)
 
     async def _write_lines(self, name: str, values: Sequence[Struct]) -> None:
         lines = b"".join(encode(to_export_json(value)) + b"\n" for value in values)
@@ -208,14 +211,15 @@ class _ExportWriter:
             after = page[-1].id
 
     async def _load_marks(self, message: Message, attached: MessageMarks) -> Marks:
-        marked = self._runtime.log.mark_users
-        return [
-            (
-                mark_count,
-                await marked(message.channel_id, message.id, mark_count.name, 0, mark_count.count),
+        marks: list[tuple[MarkCount, list[int]]] = []
+        for tally in attached.tallies:
+            user_ids = await self._runtime.log.mark_users(
+                message.channel_id, message.id, tally.name, 0, tally.count
             )
-            for mark_count in attached.tallies
-        ]
+            # A role menu reacts in the guild's name, and an import would take that for a user.
+            if user_ids := [user_id for user_id in user_ids if user_id != self._guild_id]:
+                marks.append((tally, user_ids))
+        return marks
 
     # Users and files
 

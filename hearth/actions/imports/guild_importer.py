@@ -12,6 +12,7 @@ from hearth.actions.imports.authors import AuthorImporter
 from hearth.actions.imports.bridge.sync_filter import SyncFilter
 from hearth.actions.imports.claims.restore_permissions import with_denials
 from hearth.actions.imports.converter import ImportConverter
+from hearth.actions.imports.feeds import prepare_feeds
 from hearth.actions.imports.job import (
     ImportJob,
     can_own_guild,
@@ -163,6 +164,8 @@ class GuildImporter:
             self.converter, foreign, opened=opened
         )
         await self._commit(build_change, ledger.PART)
+        if feeds := [feed for feed in self.foreign.feeds if feed.id not in imported]:
+            await self._commit(prepare_feeds(self.converter, feeds), ledger.PART)
         await self._import_access(self.foreign.channels, new, imported)
         if denying := [
             other.id for other in new if other.id in imported and _has_denials(other, foreign.id)

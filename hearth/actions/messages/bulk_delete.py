@@ -11,7 +11,7 @@ from hearth.actions.messages.audit import (
     audit_deletion,
 )
 from hearth.actions.messages.consumers.unread import catch_up_fully
-from hearth.actions.messages.delete import delete_messages
+from hearth.actions.messages.delete import delete_messages, remember_erasures
 from hearth.actions.messages.files.attachments import delete_files
 from hearth.actions.messages.lost import delete_if_lost, record_missed_sweeps
 from hearth.actions.messages.render import decode_messages, preload_messages
@@ -21,7 +21,7 @@ from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.idempotency import Action
 from hearth.core.ids import MAX_ID, created_ms
 from hearth.core.messages.models import UNDELETABLE_TYPES, BulkDelete, Message
-from hearth.core.messages.sweeps import MessageSweep
+from hearth.core.messages.sweeps import MessageSweep, swept_user_ids
 from hearth.core.operations import Principal, operation
 from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
@@ -61,6 +61,9 @@ async def bulk_delete_messages(scope: MessageScope, body: BulkDelete) -> None:
     if ids := [message.id for message in targets]:
         selection = MessageSelection([scope.channel.id], message_ids=ids)
         await delete_selection(scope, AuditAction.MESSAGE_BULK_DELETE, scope.channel.id, selection)
+    own_ids = [message.id for message in targets if message.author_id == scope.caller.user_id]
+    if own_ids and scope.caller.kind == "user":
+        await remember_erasures(scope, own_ids)
     for key in keys:
         await delete_if_lost(runtime, scope.aggregate, *key)
 
@@ -215,7 +218,9 @@ async def sweep_channel(
         targets = [
             message
             for message in page
-            if message.author_id in by_author and by_author[message.author_id].matches(message)
+            if any(
+                by_author[id].matches(message) for id in swept_user_ids(message) if id in by_author
+            )
         ]
         count += len(await delete_with_undo(scope, channel_id, targets, action_of, audit))
         before = page[-1].id if page else 0

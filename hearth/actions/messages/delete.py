@@ -58,7 +58,7 @@ async def delete_message(scope: MessageScope, message_id: int) -> None:
     await preload_messages(scope, [(scope.channel.id, message_id)])
     deleted = scope.runtime.log.get(scope.channel.id, message_id) is None
     if deleted and await erase_undo_copies(scope, message_id) and scope.member is None:
-        await _remember_erasure(scope, message_id)
+        await remember_erasures(scope, [message_id])
         return  # Report success to the operator. Authors get "Unknown Message" below.
     message = require_message(scope, message_id)
     if message.type in UNDELETABLE_TYPES:
@@ -81,14 +81,15 @@ async def delete_message(scope: MessageScope, message_id: int) -> None:
             # A crash can leave a copy of a message that is still there.
             scope.runtime.tasks.start(erase_undo_copies(scope, message_id), name="erase-copies")
     if (is_author and scope.caller.kind == "user") or not scope.caller.user_id:
-        await _remember_erasure(scope, message_id)
+        await remember_erasures(scope, [message_id])
 
 
 # On a crash: docs/develop/side-effects.md lists the exception.
-async def _remember_erasure(scope: ChannelScope, message_id: int) -> None:
-    """Keep a restore from reviving a message. The deletion stands even if this fails."""
+async def remember_erasures(scope: ChannelScope, message_ids: list[int]) -> None:
+    """Keep a restore from reviving messages. The deletion stands even if this fails."""
+    records = [ErasedMessage(channel_id=scope.channel.id, id=id) for id in message_ids]
     with suppress(StorageError), best_effort("erasure record"):
-        await scope.runtime.write([ErasedMessage(channel_id=scope.channel.id, id=message_id)])
+        await scope.runtime.write(records)
 
 
 async def _retain_and_remove(

@@ -3,6 +3,7 @@
 discord-userdoccers, "Channels", documents the routes that only user clients call.
 """
 
+import asyncio
 from collections.abc import Iterable, Mapping, Sequence
 
 from msgspec import UNSET
@@ -61,7 +62,12 @@ from hearth.core.users.models import User
 from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.follow_ups import follow_up
 from hearth.runtime.maintenance import purge_channels
-from hearth.runtime.moderation.dm_gate import can_send_dm, dm_denied_error, hide_presence
+from hearth.runtime.moderation.dm_gate import (
+    can_send_dm,
+    dm_denied_error,
+    hide_presence,
+    preload_dm_checks,
+)
 from hearth.runtime.oauth import require_grantor
 from hearth.runtime.outbox import Step
 from hearth.runtime.runtime import Runtime
@@ -95,48 +101,89 @@ async def create_dm(scope: UserScope, body: DmCreateForm) -> DmChannelObject:
     """Open the DM with a user, or create a group. Others see a DM after its first message."""
     runtime = scope.runtime
     caller_id = scope.caller.user_id
+    recipient_ids = [user_id for user_id in body.user_ids if user_id != caller_id]
+    if len(recipient_ids) == 1 and not body.access_tokens:
+        return await _open_dm(scope, recipient_ids[0])
+    await runtime.load_users([caller_id, *recipient_ids])
     if body.access_tokens:
         return await _create_bot_group(scope, body.access_tokens, body.nicks or {})
-    recipient_ids = [user_id for user_id in body.user_ids if user_id != caller_id]
-    await runtime.load_users([caller_id, *recipient_ids])
+    if not recipient_ids:
+        raise _invalid_recipient_error(scope)
+    if scope.caller.kind == "bot":
+        raise ApiError(USERS_ONLY)
     others = [
         user for user_id in recipient_ids if (user := runtime.cached_account(user_id)) is not None
     ]
-    if len(recipient_ids) > 1:
-        if scope.caller.kind == "bot":
-            raise ApiError(USERS_ONLY)
-        return await _create_group(runtime, caller_id, recipient_ids, others)
-    if not others:
-        raise ApiError(CANNOT_MESSAGE_USER if scope.caller.kind == "bot" else INVALID_RECIPIENTS)
-    if scope.caller.kind == "bot" and others[0].bot:
-        raise ApiError(CANNOT_MESSAGE_USER)
-    return await open_dm_for(
-        runtime, await _get_or_create_dm(runtime, caller_id, others[0].id), [caller_id]
+    return await _create_group(runtime, caller_id, recipient_ids, others)
+
+
+def _invalid_recipient_error(scope: UserScope) -> ApiError:
+    return ApiError(CANNOT_MESSAGE_USER if scope.caller.kind == "bot" else INVALID_RECIPIENTS)
+
+
+async def _open_dm(scope: UserScope, other_id: int) -> DmChannelObject:
+    """Show the DM of two users in the caller's list; create it if there is none."""
+    runtime, caller_id = scope.runtime, scope.caller.user_id
+    existing = await _find_dm_and_load_users(runtime, caller_id, other_id)
+    other = runtime.cached_account(other_id)
+    if other is None or (scope.caller.kind == "bot" and other.bot):
+        raise _invalid_recipient_error(scope)
+    if existing is None:
+        channel = await _build_dm(runtime, _make_dm_id(runtime, caller_id), caller_id, other_id)
+        try:
+            return await _create_and_open(runtime, channel, [caller_id], closed_ids=[other_id])
+        except ConflictError:
+            existing = await _require_concurrent_dm(runtime, caller_id, other_id)
+    return await open_dm_for(runtime, existing, [caller_id])
+
+
+async def _find_dm_and_load_users(runtime: Runtime, caller_id: int, other_id: int) -> int | None:
+    pair = dm_pair_key(caller_id, other_id)
+    if runtime.relationships.is_cached(caller_id, other_id):  # Tasks would gain nothing.
+        await runtime.load_users([caller_id, other_id])
+        return await runtime.metadata.dm_by_pair(pair)
+    _, _, dm_id = await asyncio.gather(
+        preload_dm_checks(runtime, caller_id, other_id),  # A message usually follows.
+        runtime.load_users([caller_id, other_id]),
+        runtime.metadata.dm_by_pair(pair),
     )
+    return dm_id
 
 
-async def _get_or_create_dm(runtime: Runtime, caller_id: int, other: int) -> int:
-    """Return the ID of the DM of two users; create it if there is none."""
-    pair = dm_pair_key(caller_id, other)
-    existing = await runtime.metadata.dm_by_pair(pair)
+async def get_or_create_dm(runtime: Runtime, caller_id: int, other_id: int) -> int:
+    """Return the ID of the DM of two users. If there is none, create one that no list shows."""
+    existing = await runtime.metadata.dm_by_pair(dm_pair_key(caller_id, other_id))
     if existing is not None:
         return existing
-    if runtime.user(other).is_deleted:
-        raise await dm_denied_error(runtime, runtime.user(caller_id), runtime.user(other))
-    channel_id = runtime.make_id()
-    channel = Channel(id=channel_id, guild_id=None, type=ChannelType.DM, name="", pair=pair)
+    channel = await _build_dm(runtime, runtime.make_id(), caller_id, other_id)
+    recipients = _new_recipients(runtime, channel.id, [caller_id, other_id])
     try:
-        await runtime.save(
-            [channel, *_new_recipients(runtime, channel_id, (caller_id, other))],
-            aggregate_id=channel_id,
-        )
+        await runtime.save([channel, *recipients], aggregate_id=channel.id)
     except ConflictError:
-        # The other user opened it concurrently. Pairs are unique.
-        existing = await runtime.metadata.dm_by_pair(pair)
-        if existing is None:
-            raise ApiError(INVALID_RECIPIENTS) from None
-        return existing
-    return channel_id
+        return await _require_concurrent_dm(runtime, caller_id, other_id)
+    return channel.id
+
+
+def _make_dm_id(runtime: Runtime, creator_id: int) -> int:
+    """Return an ID that the creator's leader leads. A bot's DMs are too many for one partition."""
+    if runtime.user(creator_id).bot:
+        return runtime.make_id()
+    return runtime.make_colocated_id(creator_id)
+
+
+async def _build_dm(runtime: Runtime, channel_id: int, caller_id: int, other_id: int) -> Channel:
+    if runtime.user(other_id).is_deleted:
+        raise await dm_denied_error(runtime, runtime.user(caller_id), runtime.user(other_id))
+    pair = dm_pair_key(caller_id, other_id)
+    return Channel(id=channel_id, guild_id=None, type=ChannelType.DM, name="", pair=pair)
+
+
+async def _require_concurrent_dm(runtime: Runtime, caller_id: int, other_id: int) -> int:
+    """Return the ID of the DM that has caused a conflict. Pairs are unique."""
+    existing = await runtime.metadata.dm_by_pair(dm_pair_key(caller_id, other_id))
+    if existing is None:
+        raise ApiError(INVALID_RECIPIENTS)
+    return existing
 
 
 async def _create_group(
@@ -146,8 +193,11 @@ async def _create_group(
         raise ApiError(INVALID_RECIPIENTS)
     if len(recipient_ids) >= MAX_GROUP_RECIPIENTS:
         raise ApiError(MAX_RECIPIENTS)
-    for other in others:
-        await _require_addable(runtime, runtime.user(caller_id), other)
+    checks = (_require_addable(runtime, runtime.user(caller_id), other) for other in others)
+    # The first recipient's error wins, whichever check ends first.
+    for error in await asyncio.gather(*checks, return_exceptions=True):
+        if error is not None:
+            raise error
     return await _open_group(runtime, caller_id, recipient_ids)
 
 
@@ -183,21 +233,27 @@ async def _open_group(
     recipient_ids: Sequence[int],
     nicks: Sequence[tuple[int, str]] = (),
 ) -> DmChannelObject:
-    channel_id = runtime.make_id()
+    channel_id = _make_dm_id(runtime, caller_id)
     kind = ChannelType.GROUP_DM
     channel = Channel(
         id=channel_id, guild_id=None, type=kind, name="", owner_id=caller_id, nicks=(*nicks,)
     )
-    # Open it for everyone in the same commit, or a crash could leave it in nobody's list.
-    listed = [
-        replace(recipient, open=True)
-        for recipient in _new_recipients(runtime, channel_id, (caller_id, *recipient_ids))
-    ]
-    user_ids = [caller_id, *recipient_ids]
-    step = Step("open_private_channel", {"channel_id": channel_id}, OpenDmRequest(user_ids, True))
-    with runtime.outbox.on_failure(caller_id, step) as entries:
-        await runtime.save([channel, *listed], aggregate_id=channel_id, store_only=entries)
-        return await open_dm_for(runtime, channel_id, user_ids, new=True)
+    return await _create_and_open(runtime, channel, [caller_id, *recipient_ids])
+
+
+async def _create_and_open(
+    runtime: Runtime, channel: Channel, user_ids: list[int], closed_ids: Sequence[int] = ()
+) -> DmChannelObject:
+    """Store a new DM that the lists of `user_ids` show. Return it as the first of them sees it."""
+    # Open it in the same commit, or a crash could leave it in nobody's list.
+    recipients = tuple(
+        replace(recipient, open=recipient.user_id in user_ids)
+        for recipient in _new_recipients(runtime, channel.id, sorted([*user_ids, *closed_ids]))
+    )
+    step = Step("open_private_channel", {"channel_id": channel.id}, OpenDmRequest(user_ids, True))
+    with runtime.outbox.on_failure(user_ids[0], step) as entries:
+        await runtime.save_dm(DmChannel(channel, recipients), store_only=entries)
+        return await open_dm_for(runtime, channel.id, user_ids, new=True)
 
 
 async def _require_addable(runtime: Runtime, inviter: User, other: User) -> None:
@@ -224,19 +280,23 @@ async def open_private_channel(scope: ChannelScope, body: OpenDmRequest) -> DmCh
     known = [recipients[user_id] for user_id in body.user_ids if user_id in recipients]
     if not known:
         raise ApiError(UNKNOWN_CHANNEL)
-    closed = [recipient for recipient in known if body.new or not recipient.open]
+    if body.new:  # A retry must not show a DM that its user has closed since.
+        appearing = [recipient for recipient in known if recipient.open]
+    else:
+        appearing = [recipient for recipient in known if not recipient.open]
     events = [
         DmChannelCreate(
             scope.channel, recipient.user_id, other_recipient_ids(scope, recipient.user_id)
         )
-        for recipient in closed
+        for recipient in appearing
     ]
+    listed = [replace(recipient, open=True) for recipient in known]
+    if body.greeting_only is not None:
+        listed = [replace(recipient, greeting_only=body.greeting_only) for recipient in listed]
     if body.new:
         scope.publish(events)
-    elif closed:
-        await scope.commit(
-            save=[replace(recipient, open=True) for recipient in closed], events=events
-        )
+    elif changed := [recipient for recipient in listed if recipient not in known]:
+        await scope.commit(save=changed, events=events)
     return render_dm(scope, scope.channel, known[0].user_id)
 
 

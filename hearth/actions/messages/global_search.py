@@ -178,7 +178,7 @@ async def search_in_leader(scope: GuildLeaderScope, body: LeaderSearch) -> Parti
     found = _merge(body.query, parts)
     for aggregate_id in {hit.aggregate_id for hit in (*found.messages, *found.titles)}:
         try:
-            if reader := await _authorize(runtime, body.user_id, aggregate_id):
+            if reader := await authorize_reader(runtime, body.user_id, aggregate_id):
                 await _render(reader, found)
         except ApiError:
             found.unavailable_ids.append(aggregate_id)
@@ -211,7 +211,7 @@ async def search_shards(
     return await asyncio.gather(*(search_shard(*shard) for shard in by_journal.items()))
 
 
-async def _authorize(runtime: Runtime, user_id: int, aggregate_id: int) -> GuildScope | None:
+async def authorize_reader(runtime: Runtime, user_id: int, aggregate_id: int) -> GuildScope | None:
     """Return the user's scope in a guild or DM, or None if they are no longer in it."""
     aggregate = await runtime.load_aggregate(aggregate_id, members=[user_id])
     if aggregate.snapshot is None:
@@ -245,9 +245,11 @@ async def _search_shard(
     if query.position is not None:
         criteria = criteria.resume_after(*query.position)
     elif thread_ids and criteria.phrases:
-        titles = TitleCriteria(thread_ids, query.content or "", criteria)
+        titles = TitleCriteria(thread_ids, query.content or "", criteria, query.match_title_part)
         ids = await runtime.metadata.find_titles(titles, TITLES_PER_SEARCH + 1)
         found.titles = [RankedHit(homes[id], id, id) for id in ids]
+        if query.match_title_part:  # Each shard's best title must survive the merge.
+            found.titles = [replace(hit, size=rank) for rank, hit in enumerate(found.titles)]
     hits = await state.index_of(journal).find(criteria)
     runtime.jobs.completed["search"] += 1
     found.total = hits.total
@@ -289,7 +291,7 @@ async def searchable_channels(
     """Return the aggregate of each channel to search, and which of the channels are threads."""
     homes, thread_ids = dict[int, int](), list[int]()
     for aggregate_id in aggregate_ids:
-        if reader := await _authorize(runtime, user_id, aggregate_id):
+        if reader := await authorize_reader(runtime, user_id, aggregate_id):
             is_adult = aggregate_id in (query.nsfw_guild_id or ())
             ids = await searchable_channel_ids(reader, query.channel_id, include_nsfw=is_adult)
             homes |= dict.fromkeys(ids, aggregate_id)

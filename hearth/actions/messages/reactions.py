@@ -1,6 +1,7 @@
 """Reactions to messages (Discord reference, "Message resource", from "Create Reaction")."""
 
 from hearth.actions.messages.render import fetch_message, load_message
+from hearth.actions.messages.role_picks import pick_by_reaction, seed_reactions
 from hearth.actions.messages.thread_activity import require_unlocked
 from hearth.core.errors import (
     MAX_REACTIONS,
@@ -36,7 +37,7 @@ from hearth.core.operations import operation
 from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
 from hearth.core.text.emoji import CUSTOM_EMOJI_PATTERN, normalize_emoji
-from hearth.core.users.models import UserObject, user_json
+from hearth.core.users.models import User, UserObject, user_json
 from hearth.core.users.relationships import RelationshipType
 from hearth.runtime.scopes import ChannelScope, MessageScope
 
@@ -53,6 +54,9 @@ async def add_my_message_reaction(scope: MessageScope, message_id: int, emoji_na
     require_unlocked(scope)
     runtime, member = scope.runtime, scope.member
     emoji = _parse_emoji(scope, emoji_name)
+    menu = scope.snapshot.role_menus.get(message_id)
+    if menu is not None and await pick_by_reaction(scope, menu, emoji, is_wanted=True):
+        return
     message = await load_message(scope, message_id)
     author = message.author_id
     if await runtime.relationships.get_type(author, member.user_id) == RelationshipType.BLOCKED:
@@ -124,7 +128,15 @@ async def list_message_reactions_by_emoji(
         scope.channel.id, message_id, emoji.mark, query.after or 0, query.limit
     )
     await runtime.load_users(users)
-    return [user_json(runtime.user(user_id)) for user_id in users]
+    return [user_json(_get_reactor(scope, user_id)) for user_id in users]
+
+
+def _get_reactor(scope: ChannelScope, user_id: int) -> User:
+    """Return the user behind a reaction. A role menu's own reactions are the guild's."""
+    guild = scope.snapshot.guild
+    if guild is not None and user_id == guild.id:
+        return User(id=guild.id, username=guild.name, bot=True)
+    return scope.runtime.user(user_id)
 
 
 @operation("DELETE", PATH, needs=P.MANAGE_MESSAGES, rate=REACTION_RATE)
@@ -149,6 +161,10 @@ async def _remove_reaction(
     scope: ChannelScope, message_id: int, emoji_name: str, user_id: int
 ) -> None:
     emoji = await _emoji_on_message(scope, message_id, _parse_emoji(scope, emoji_name))
+    menu = scope.snapshot.role_menus.get(message_id)
+    is_own = user_id == scope.caller.user_id  # Managing messages doesn't include taking roles.
+    if menu is not None and is_own and await pick_by_reaction(scope, menu, emoji, is_wanted=False):
+        return
     entry = LogEntry(
         EntryKind.UNMARK, scope.channel.id, message_id, name=emoji.mark, user_id=user_id
     )
@@ -161,6 +177,8 @@ async def _remove_marks(scope: ChannelScope, entry: LogEntry, event: Event) -> N
         await scope.runtime.append(scope.aggregate, entry, event)
     except EntryNotFoundError:
         return
+    if entry.id in scope.snapshot.role_menus:
+        await seed_reactions(scope, entry.id)
 
 
 def _parse_emoji(scope: ChannelScope, text: str) -> ReactionEmoji:

@@ -5,7 +5,7 @@ import hashlib
 from hearth.actions.messages.render import await_authorized, try_load_message
 from hearth.core.errors import OUTCOME_UNKNOWN, UNKNOWN_MESSAGE, ApiError
 from hearth.core.idempotency import KEY_PARAM
-from hearth.core.ids import created_ms
+from hearth.core.ids import created_ms, first_id
 from hearth.core.messages.log import LASTING_NONCE_TTL_MS, NONCE_TTL_MS
 from hearth.core.messages.models import Message, MessageCreateForm
 from hearth.runtime.scopes import ChannelScope
@@ -29,16 +29,21 @@ def has_lasting_nonce(scope: ChannelScope) -> bool:
 async def find_original(scope: ChannelScope, body: MessageCreateForm, key: bytes) -> Message | None:
     """Return an earlier attempt's message, or None if the message has yet to be sent."""
     log = scope.runtime.log
-    await await_authorized(scope, log.preload_nonce(scope.aggregate.id, key))
+    may_reuse = _may_reuse_nonce(scope, body)
+    above_id = int(body.written_after_id or 0)
+    if may_reuse:
+        above_id = max(above_id, first_id(scope.runtime.wall_ms() - NONCE_TTL_MS))
+    message_id = None
+    if log.may_have_nonce(key, above_id):
+        await await_authorized(scope, log.preload_nonce(scope.aggregate.id, key))
+        message_id = log.find_nonce(key, scope.runtime.wall_ms())
     now_ms = scope.runtime.wall_ms()
-    message_id = log.find_nonce(key, now_ms)
     if message_id is None:
         since_ms = body.first_attempt_ms
         if since_ms is None or now_ms - since_ms < LASTING_NONCE_TTL_MS:
             return None
         # Its nonce would have expired. Equal text proves nothing, so only the author can decide.
         raise ApiError(OUTCOME_UNKNOWN)
-    may_reuse = _may_reuse_nonce(scope, body)
     if may_reuse and now_ms - created_ms(message_id) >= NONCE_TTL_MS:
         return None
     message = await try_load_message(scope, message_id)

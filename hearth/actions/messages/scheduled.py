@@ -14,6 +14,7 @@ from msgspec.structs import replace
 
 from hearth.actions.messages.archive import is_public, writes_in_public
 from hearth.actions.messages.bridge import has_consent, is_restricted_now, was_for_discord
+from hearth.actions.messages.consumers.unread import catch_up
 from hearth.actions.messages.create import write_message
 from hearth.actions.messages.expressions.stickers import resolve_stickers
 from hearth.actions.messages.files.attachments import (
@@ -376,6 +377,7 @@ async def post_scheduled(scope: MessageScope, body: ScheduledMessage) -> None:
         archive_consent=body.public,
         bridge_consent=consents,
         is_withheld=not was_for_discord(scope, body),
+        last_read_id=await _load_read_position(runtime, body),
     )
     started = runtime.make_id()
     try:
@@ -393,6 +395,13 @@ async def post_scheduled(scope: MessageScope, body: ScheduledMessage) -> None:
 def _without_silent_prefix(content: str) -> str:
     """Strip a leading "@silent", which stays editable until the message is due."""
     return re.sub(r"^@silent(?:\s+|$)", "", content)
+
+
+async def _load_read_position(runtime: Runtime, message: ScheduledMessage) -> int:
+    """Return how far the author has read. They may be away, so later messages must stay unread."""
+    await catch_up(runtime)
+    states = await runtime.metadata.find_read_states({(message.user_id, message.channel_id)})
+    return max((state.last_message_id for state in states), default=0)
 
 
 async def _is_sent(scope: MessageScope, scheduled: ScheduledMessage, after: int) -> bool:

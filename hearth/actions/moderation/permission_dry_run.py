@@ -119,7 +119,7 @@ def _simulate_overwrites(
         overwrites = tuple(wanted.values())
     changed = [channel, *synced_channels(before, channel)]
     channels = {other.id: replace(other, overwrites=overwrites) for other in changed}
-    return replace(before, channels=before.channels | channels)
+    return replace(before, channels={**before.channels, **channels})
 
 
 def _get_visible_channel(scope: GuildScope, channel_id: int | None) -> Channel:

@@ -35,15 +35,16 @@ from hearth.core.moderation.reports.models import (
 from hearth.core.moderation.reports.visibility import ReportSubject
 from hearth.core.operations import operation
 from hearth.core.patch import FieldChange
-from hearth.core.permissions import P, resolve_permissions
+from hearth.core.permissions import P, has_message_access, resolve_permissions
 from hearth.core.rate_limits import Rate
 from hearth.core.text.message_parts import authored_text
 from hearth.core.users.models import UserObject, user_object
+from hearth.core.voice.temporary_channels import without_lock
 from hearth.runtime.follow_ups import follow_up
 from hearth.runtime.moderation.age_gate import has_restricted_content
 from hearth.runtime.outbox import Step
 from hearth.runtime.runtime import Runtime
-from hearth.runtime.scopes import AuditDraft, GuildScope, MessageScope
+from hearth.runtime.scopes import AuditDraft, ChannelScope, GuildScope, MessageScope
 
 CONTEXT_BEFORE, CONTEXT_AFTER = 5, 2
 """Number of messages saved as context before and after the reported one."""
@@ -59,6 +60,19 @@ _REPORT_RATE = Rate(10, per=60)
 
 
 # Member operations
+
+
+class MessageReportScope(MessageScope):
+    """Admits the channel's readers, and those whom a voice room's lock has since shut out."""
+
+    def authorize(self) -> None:
+        ChannelScope.authorize(self)
+        member, room = self.member, self.channel.temporary
+        if member and room and int(self.params["message_id"]) <= room.reportable_until_id:
+            unlocked = without_lock(self.snapshot, self.channel, room)
+            if has_message_access(self.snapshot, member, unlocked, self.permissions_in(unlocked)):
+                return
+        super().authorize()
 
 
 async def _replay_report(scope: GuildScope, id: str, body: object) -> FiledReportObject | None:
@@ -78,7 +92,7 @@ async def _replay_report(scope: GuildScope, id: str, body: object) -> FiledRepor
     retry=Creation(Report, _replay_report),
 )
 async def report_message(
-    scope: MessageScope, message_id: int, body: ReportCreate
+    scope: MessageReportScope, message_id: int, body: ReportCreate
 ) -> FiledReportObject:
     """Report a message, saving a copy of it and the surrounding messages.
 
@@ -102,7 +116,7 @@ async def report_message(
         names=(reported.author_name,),
         channel_id=channel.id,
         channel_name=channel.name,
-        parent_id=None if channel.id in scope.snapshot.channels else channel.parent_id,
+        parent_id=_deciding_channel_id(scope),
         private_thread=channel.type == ChannelType.PRIVATE_THREAD,
         message_id=message_id,
         context=quotes,
@@ -126,6 +140,14 @@ async def report_member(scope: GuildScope, user_id: int, body: ReportCreate) -> 
     names = dict.fromkeys(name for name in (member.nick, user.global_name, user.username) if name)
     bio = member.bio or (account.bio if account else "")
     return await _submit(scope, replace(report, user_id=user_id, names=tuple(names), bio=bio))
+
+
+def _deciding_channel_id(scope: MessageScope) -> int | None:
+    """Return the other channel whose readers may see a report: a parent, or a lasting lobby."""
+    channel, channels = scope.channel, scope.snapshot.channels
+    if channel.temporary and channel.temporary.lobby_id in channels:
+        return channel.temporary.lobby_id
+    return None if channel.id in channels else channel.parent_id
 
 
 def _build_report(scope: GuildScope, body: ReportCreate) -> Report:

@@ -59,8 +59,10 @@ async def update_notification_preferences(
 
 def _changed_fields(body: PreferencesPatch) -> dict[str, Any]:
     """Return the changed fields in stored form, with lists deduplicated."""
-    names = ("delay_s", "time_zone", "show_text", "mail")
+    names = ("delay_s", "time_zone", "show_text", "mail", "automatic_time_zone")
     changes: dict[str, Any] = {name: getattr(body, name) for name in names}
+    if body.time_zone is not UNSET and body.automatic_time_zone is UNSET:
+        changes["automatic_time_zone"] = False
     if body.keywords is not UNSET:
         plain = (" ".join(keyword.split()) for keyword in body.keywords)
         changes["keywords"] = tuple(dict.fromkeys(plain))

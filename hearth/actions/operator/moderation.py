@@ -277,7 +277,7 @@ async def list_members_as_operator(scope: OperatorScope, body: MemberPageForm) -
     """List a guild's members by ID, or search them by name."""
     guild_id = await find_guild_id(scope.runtime, body.guild)
     if body.query:
-        search = MemberSearchQuery(query=body.query, limit=body.limit)
+        search = MemberSearchQuery(query=body.query, limit=body.limit, match_part=True)
         result = await _call_as_operator(
             scope, search_guild_members, {"guild_id": guild_id}, query=search
         )

@@ -55,7 +55,9 @@ async def compose_post(
     return NewPost(thread, replace(message, id=thread.id, channel_id=thread.id))
 
 
-async def publish_post(scope: ChannelScope, post: NewPost) -> PostObject:
+async def publish_post(
+    scope: ChannelScope, post: NewPost, nonce_key: bytes | None = None
+) -> PostObject:
     """Commit a post, then send its first message. The caller holds the guild's lock."""
     thread, message, runtime = post.thread, post.message, scope.runtime
     # The files were stored under the forum, because the thread did not exist yet.
@@ -65,7 +67,7 @@ async def publish_post(scope: ChannelScope, post: NewPost) -> PostObject:
         await start_thread(
             scope, thread, starter_id=thread.id, user_ids=user_ids, store_only=[*files, *entries]
         )
-        first = await send_message(_post_scope(scope, thread), message)
+        first = await send_message(_post_scope(scope, thread), message, nonce_key=nonce_key)
     if scope.caller.kind == "user":
         runtime.acknowledge(
             MessageAck(scope.caller.user_id, scope.channel.id, thread.id, runtime.wall_ms())

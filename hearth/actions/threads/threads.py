@@ -11,6 +11,7 @@ from hearth.actions.messages.render import (
 from hearth.actions.messages.system_messages import (
     draft_system_message,
     find_by_step_nonce,
+    keep_unread,
     post_system_message,
     step_nonce,
 )
@@ -196,6 +197,7 @@ async def announce_thread(scope: ChannelScope, body: Message) -> None:
         )
         if not is_posted:
             await load_message_users(scope.runtime, [notice])
+            notice = await keep_unread(scope, notice)
             await _post(scope, replace(notice, id=thread.id, flags=MessageFlag.HAS_THREAD), nonce)
     elif not is_retry(scope) or await log.page(thread.id, 1):  # An empty thread is discarded.
         await set_thread_flag(scope, parent_id, thread.id, has_thread=True)

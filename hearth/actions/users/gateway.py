@@ -5,7 +5,7 @@ from typing import Annotated, Any
 
 from msgspec import UNSET, Meta, Struct, UnsetType
 
-from hearth.actions.guilds.members import find_members_by_prefix
+from hearth.actions.guilds.members import find_members
 from hearth.actions.messages.history import list_messages
 from hearth.core.errors import ApiError
 from hearth.core.messages.models import MessageObject, MessagesQuery
@@ -62,6 +62,7 @@ class RequestGuildMembers(Struct, kw_only=True):
     presences: bool = False
     user_ids: list[Snowflake] | Snowflake | None = None
     nonce: Any = None
+    match_part: bool = False
 
     @property
     def wants_all(self) -> bool:
@@ -138,9 +139,8 @@ async def request_guild_members(
         ]
     elif body.query:
         limit = min(body.limit or MAX_REQUESTED_MEMBERS, MAX_REQUESTED_MEMBERS)
-        matches = [
-            member.user_id for member in await find_members_by_prefix(scope, body.query, limit)
-        ]
+        found = await find_members(scope, body.query, limit, match_part=body.match_part)
+        matches = [member.user_id for member in found]
     else:
         # When a guild becomes small, all of a user's pages ask at once.
         if scope.caller.kind != "user" or len(members) > LARGE_GUILD_THRESHOLD:

@@ -17,7 +17,7 @@ from hearth.core.operations import operation
 from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
 from hearth.core.threads.access import visible_threads
-from hearth.core.users.events import RecentMentionDelete
+from hearth.core.users.events import RecentMentionDelete, RecentMentionRestore
 from hearth.core.users.settings import DismissedMention, RecentMentionsQuery
 from hearth.core.visibility import message_access, visible_channels
 from hearth.runtime.dispatch import dispatch
@@ -85,18 +85,34 @@ async def list_recent_mentions(
 async def delete_recent_mention(scope: HumanScope, message_id: int) -> None:
     """Remove a message from the list of recent mentions, and from its channel's mention count."""
     caller_id = scope.caller.user_id
-    before = min(message_id + 1, MAX_ID)
-    rows = await _load_mentions(scope, RecentMentionsQuery(), before, after=message_id - 1)
-    if not rows:
-        raise ApiError(UNKNOWN_MESSAGE)
+    mention = await _find_mention(scope, message_id)
     dismissed = DismissedMention(user_id=caller_id, message_id=message_id)
     await scope.runtime.commit(
         scope.aggregate,
         [],
         [],
-        [RecentMentionDelete(caller_id, message_id, rows[0].channel_id)],
+        [RecentMentionDelete(caller_id, message_id, mention.channel_id)],
         store_only=[dismissed],
     )
+
+
+# On a crash: the caller repeats what is missing.
+@operation("PUT", "/users/@me/mentions/{message_id}", rate=Rate(20, per=10), extension=True)
+async def restore_recent_mention(scope: HumanScope, message_id: int) -> None:
+    """Return a removed message to the list of recent mentions, and to its channel's count."""
+    caller_id = scope.caller.user_id
+    await scope.runtime.write([], [DismissedMention(user_id=caller_id, message_id=message_id)])
+    mention = await _find_mention(scope, message_id)
+    scope.runtime.notify_user(RecentMentionRestore(caller_id, message_id, mention.channel_id))
+
+
+async def _find_mention(scope: HumanScope, message_id: int) -> Mention:
+    """Return a message's entry in the caller's list, or raise an error."""
+    before = min(message_id + 1, MAX_ID)
+    rows = await _load_mentions(scope, RecentMentionsQuery(), before, after=message_id - 1)
+    if not rows:
+        raise ApiError(UNKNOWN_MESSAGE)
+    return rows[0]
 
 
 async def _load_mentions(

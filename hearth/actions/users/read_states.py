@@ -3,10 +3,9 @@
 from collections.abc import Iterable
 
 from hearth.actions.messages.consumers.unread import catch_up
+from hearth.actions.users.mention_counts import count_mentions, load_user_state
 from hearth.actions.users.read_marks import ACK_RATE, ReadMark, save_read_marks
-from hearth.actions.users.settings import DM_GUILD_ID
 from hearth.core.errors import USERS_ONLY, ApiError, rate_limited
-from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.events import MessageAck
 from hearth.core.operations import Principal, operation
 from hearth.core.rate_limits import Rate
@@ -17,16 +16,19 @@ from hearth.core.users.settings import (
     AckPut,
     BulkAckPut,
     MentionCountObject,
-    NotificationSettings,
     PinAck,
     ReadStateObject,
     UnreadStateObject,
     UserState,
 )
 from hearth.runtime.aggregate import Aggregate
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.rate_limits import count_call
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildScope, HumanScope, MessageScope
+
+MAX_SMALL_BATCH = 100
+"""A request with more channels than this also counts against `BIG_BATCH_RATE`."""
+BIG_BATCH_RATE = Rate(10, per=60)
 
 
 @operation(
@@ -144,37 +146,31 @@ async def ack_guild(scope: GuildScope) -> None:
             runtime.acknowledge(MessageAck(caller_id, channel.id, last, runtime.wall_ms()))
 
 
-# On a crash: the caller repeats what is missing.
 @operation("POST", "/read-states/ack-bulk", rate=Rate(20, per=10), status=204, extension=True)
 async def ack_bulk(scope: HumanScope, body: BulkAckPut) -> None:
-    """Mark several channels as read. Channels that the caller cannot see are skipped."""
-    user_id, delayed = scope.caller.user_id, list[ReadMark]()
-    for state in body.read_states:
-        if state.read_state_type:
-            continue  # Other types are for features that Hearth does not have.
-        if state.read_at is not None:
-            delayed.append(ReadMark(user_id, state.channel_id, state.message_id, state.read_at))
-            continue
-        params = {"channel_id": state.channel_id, "message_id": state.message_id}
-        try:
-            await dispatch(scope.runtime, ack_message, scope.caller, params, AckPut())
-        except ApiError as exc:
-            if exc.error.status in (429, 503):
-                raise
-    if await save_read_marks(scope.runtime, delayed):
+    """Mark several channels as read or unread. Channels that the caller cannot see are skipped."""
+    runtime = scope.runtime
+    if len(body.read_states) > MAX_SMALL_BATCH:
+        count_call(runtime, scope.aggregate, "ack_bulk_large", BIG_BATCH_RATE, scope.caller, 0)
+    marks = [
+        ReadMark(
+            scope.caller.user_id,
+            state.channel_id,
+            state.message_id,
+            state.read_at,
+            manual=state.manual,
+            to_newest=state.to_newest,
+        )
+        for state in body.read_states
+        if not state.read_state_type  # Other types are for features that Hearth does not have.
+    ]
+    if await save_read_marks(runtime, marks):
         raise rate_limited(1.0)
 
 
 def _require_human(who: Principal) -> None:
     if who.kind != "user":
         raise ApiError(USERS_ONLY)
-
-
-async def load_user_state(runtime: Runtime, user_id: int) -> UserState:
-    """Return a user's settings and read states, including those not saved yet."""
-    if runtime.read_states.has_unwritten(user_id):
-        await runtime.read_states.flush()
-    return await runtime.metadata.user_state(user_id)
 
 
 async def build_read_states(
@@ -204,54 +200,3 @@ async def build_read_states(
         )
         for channel_id in sorted(read.keys() | counts.keys() | pins.keys())
     ]
-
-
-async def count_mentions(
-    runtime: Runtime,
-    user_id: int,
-    user_state: UserState,
-    aggregates: Iterable[Aggregate],
-    dm_ids: Iterable[int],
-) -> dict[int, int]:
-    """Return the stored unread mentions by channel, by the rules of `build_read_states`."""
-    now = runtime.wall_ms()
-    settings = {setting.guild_id: setting for setting in user_state.notification_settings}
-    dm_settings = settings.get(DM_GUILD_ID)
-    muted = _muted_channel_ids(dm_settings, now)
-    targets = {user_id}
-    if dm_settings is None or not dm_settings.is_muted_at(now):
-        targets |= {*dm_ids} - muted
-    for aggregate in aggregates:
-        snapshot = aggregate.snapshot
-        member = None if snapshot is None else snapshot.members.get(user_id)
-        if snapshot is None or member is None:
-            continue
-        guild_settings = settings.get(aggregate.id)
-        if guild_settings is None:
-            targets.update((aggregate.id, *member.roles))
-        elif not guild_settings.is_muted_at(now):
-            if not guild_settings.suppress_everyone:
-                targets.add(aggregate.id)
-            if not guild_settings.suppress_roles:
-                targets.update(member.roles)
-            muted |= _with_children(snapshot, _muted_channel_ids(guild_settings, now))
-    return await runtime.metadata.mention_counts(user_id, targets, muted)
-
-
-def _muted_channel_ids(settings: NotificationSettings | None, now: int) -> set[int]:
-    if settings is None:
-        return set()
-    return {override.channel_id for override in settings.overrides if override.is_muted_at(now)}
-
-
-def _with_children(snapshot: Snapshot, muted: set[int]) -> set[int]:
-    """Return the channels, the channels in these categories, and the threads of all of them."""
-    if not muted:
-        return muted
-    channels = snapshot.channels
-    channel_ids = set(muted)
-    for channel in (*channels.values(), *(thread.channel for thread in snapshot.threads.values())):
-        parent = channels.get(channel.parent_id or 0)
-        if parent is not None and not muted.isdisjoint((parent.id, parent.parent_id)):
-            channel_ids.add(channel.id)
-    return channel_ids

@@ -3,6 +3,7 @@
 The aggregate of the lower user ID stores both sides of a relationship, so one lock protects both.
 """
 
+import asyncio
 from collections import Counter
 
 from msgspec import UNSET
@@ -95,8 +96,7 @@ async def create_relationship(
         raise ApiError(NOT_WITH_ONESELF)
     await runtime.load_users([caller_id, user_id])
     other = runtime.user(user_id)
-    mine = await runtime.metadata.relationship(caller_id, user_id)
-    theirs = await runtime.metadata.relationship(user_id, caller_id)
+    mine, theirs = await runtime.metadata.relationships_between(caller_id, user_id)
     if body.type == BLOCKED:
         await _block(scope, user_id, mine, theirs)
         return
@@ -130,13 +130,17 @@ async def _validate_friend_request(
     """Raise if the caller cannot send a friend request. The error does not reveal a block."""
     if runtime.user(user_id).is_deleted or (theirs is not None and theirs.type == BLOCKED):
         raise ApiError(NO_FRIEND_REQUESTS)
-    if await _count_relationships(runtime, caller_id, FRIEND, OUTGOING) >= MAX_RELATIONSHIPS:
-        raise ApiError(MAX_FRIENDS)
-    if await _count_relationships(runtime, user_id, INCOMING) >= MAX_RELATIONSHIPS:
-        raise ApiError(NO_FRIEND_REQUESTS)
-    sources = await friend_sources(runtime, user_id)
     metadata = runtime.metadata
-    guilds = await metadata.shared_guilds(caller_id, user_id, runtime.wall_ms())
+    own_count, incoming_count, sources, guilds = await asyncio.gather(
+        _count_relationships(runtime, caller_id, FRIEND, OUTGOING),
+        _count_relationships(runtime, user_id, INCOMING),
+        friend_sources(runtime, user_id),
+        metadata.shared_guilds(caller_id, user_id, runtime.wall_ms()),
+    )
+    if own_count >= MAX_RELATIONSHIPS:
+        raise ApiError(MAX_FRIENDS)
+    if incoming_count >= MAX_RELATIONSHIPS:
+        raise ApiError(NO_FRIEND_REQUESTS)
     if guilds and not await is_unsanctioned_in(runtime, caller_id, guilds):
         raise ApiError(NO_FRIEND_REQUESTS, {"reason": "read-only member"})
     if not (
@@ -157,9 +161,9 @@ async def _accept_request(
 ) -> None:
     """Accept a request. Both users now see each other's presence."""
     runtime, caller_id, user_id = scope.runtime, mine.user_id, mine.other_id
-    for party_id in (caller_id, user_id):
-        if await _count_relationships(runtime, party_id, FRIEND) >= MAX_RELATIONSHIPS:
-            raise ApiError(MAX_FRIENDS)
+    counts = (_count_relationships(runtime, party_id, FRIEND) for party_id in (caller_id, user_id))
+    if max(await asyncio.gather(*counts)) >= MAX_RELATIONSHIPS:
+        raise ApiError(MAX_FRIENDS)
     now = runtime.wall_ms()
     mine = replace(mine, type=FRIEND, since_ms=now)
     theirs = Relationship(user_id=user_id, other_id=caller_id, type=FRIEND, since_ms=now)
@@ -229,10 +233,9 @@ async def update_relationship(
 async def delete_relationship(scope: RelationshipScope, user_id: int) -> None:
     """Remove a friend, decline or withdraw a request, or unblock a user."""
     runtime, caller_id = scope.runtime, scope.caller.user_id
-    mine = await runtime.metadata.relationship(caller_id, user_id)
+    mine, theirs = await runtime.metadata.relationships_between(caller_id, user_id)
     if mine is None:
         return
-    theirs = await runtime.metadata.relationship(user_id, caller_id)
     delete: list[Entity] = [mine]
     events: list[Event] = [RelationshipRemove(caller_id, user_id, mine.type, mine.nickname)]
     if mine.type != BLOCKED and theirs is not None and theirs.type != BLOCKED:

@@ -77,6 +77,8 @@ def _serialize_settings(stored: UserSettingsPatch) -> dict[str, Any]:
     for name in ("restricted_guilds", "guild_positions", "guild_checklists", "favorite_channels"):
         if name in rendered:
             rendered[name] = [str(id) for id in rendered[name]]
+    if rendered.get("last_channel_id") is not None:
+        rendered["last_channel_id"] = str(rendered["last_channel_id"])
     for folder in rendered.get("guild_folders", ()):
         folder["guild_ids"] = [str(guild_id) for guild_id in folder["guild_ids"]]
     if rendered.get("custom_status"):

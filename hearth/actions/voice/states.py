@@ -13,6 +13,12 @@ from hearth.actions.voice.rejoin import (
     removal_receipt,
     require_not_removed,
 )
+from hearth.actions.voice.temporary_channels import (
+    add_guest,
+    find_or_plan_channel,
+    open_own_channel,
+    save_planned_channel,
+)
 from hearth.core.commits import Entity
 from hearth.core.errors import (
     MISSING_ACCESS,
@@ -45,7 +51,14 @@ from hearth.core.voice.models import (
     VoiceStatusPut,
     full_voice_state_object,
 )
-from hearth.core.voice.permissions import VOICE_CHANNEL_TYPES, can_stream, is_full, is_suppressed
+from hearth.core.voice.permissions import (
+    VOICE_CHANNEL_TYPES,
+    can_stream,
+    is_full,
+    is_let_in,
+    is_suppressed,
+)
+from hearth.core.voice.temporary_channels import is_lobby
 from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import AuditDraft, ChannelScope, GuildScope
@@ -75,7 +88,8 @@ def _get_voice_channel(scope: GuildScope, channel_id: int) -> tuple[Channel, int
 async def request_voice_state(scope: GuildScope, body: UpdateVoiceState) -> None:
     """Join a voice channel, move to another one, leave voice, or change your own flags.
 
-    Needs VIEW_CHANNEL and CONNECT. A full channel also needs MOVE_MEMBERS.
+    Needs VIEW_CHANNEL and CONNECT. A full channel also needs MOVE_MEMBERS. A user who joins a
+    channel with `creates_rooms` enters their own voice room instead.
     """
     if scope.member is None:
         raise ApiError(MISSING_ACCESS)
@@ -89,12 +103,16 @@ async def request_voice_state(scope: GuildScope, body: UpdateVoiceState) -> None
     # A moderator may have moved the user while they were cut off.
     channel_id = body.channel_id if previous is None else previous.channel_id
     channel, permissions = _get_voice_channel(scope, channel_id)
-    is_let_in = previous is not None and previous.let_in
-    if not is_let_in and (before is None or before.channel_id != channel.id):
+    was_let_in = previous is not None and is_let_in(channel, previous)
+    enters = before is None or before.channel_id != channel.id
+    if enters and previous is None and is_lobby(channel) and scope.caller.kind == "user":
+        channel = await open_own_channel(scope, channel, scope.member)
+    elif enters and not was_let_in:
         if not permissions & P.CONNECT:
             raise missing_permissions(P.CONNECT)
         full = is_full(scope.snapshot, channel, scope.member.user_id)
-        if full and not permissions & P.MOVE_MEMBERS:
+        is_creator = channel.temporary and channel.temporary.creator_id == scope.member.user_id
+        if full and not permissions & P.MOVE_MEMBERS and not is_creator:
             if body.rejoin_session_id is not None:
                 raise refuse_rejoin("full")
             raise missing_permissions(P.MOVE_MEMBERS)
@@ -134,7 +152,7 @@ def join_channel(
         self_mute=body.self_mute,
         self_deaf=body.self_deaf,
         self_video=body.self_video,
-        node=node_for(runtime, aggregate, channel_id),
+        node=node_for(runtime, aggregate, channel_id, str(scope.params.get("region", ""))),
     )
     stays = before is not None and same_session and before.channel_id == channel_id
     if stays:
@@ -180,6 +198,7 @@ def move_to_channel(
     """Move a user to another channel, where their client reconnects."""
     snapshot = aggregate.snapshot
     assert snapshot is not None
+    nearby = runtime.voice.nodes and runtime.voice.nodes.region_of(state.node)
     after = replace(
         state,
         channel_id=channel.id,
@@ -187,7 +206,7 @@ def move_to_channel(
         request_to_speak_ms=None,
         let_in=True,
         self_stream=False,
-        node=node_for(runtime, aggregate, channel.id),
+        node=node_for(runtime, aggregate, channel.id, nearby),
         joined_at_ms=runtime.wall_ms(),
     )
     after = _apply_restrictions(snapshot, after, runtime.wall_ms(), enters=True)
@@ -229,9 +248,13 @@ class VoiceModeration:
     def _check_target(self, scope: GuildScope, member: Member, channel_id: int) -> Channel:
         """Return the channel that a member is moved to.
 
-        The caller needs CONNECT and MOVE_MEMBERS there, and the member VIEW_CHANNEL.
+        The caller needs CONNECT and MOVE_MEMBERS there, and the member VIEW_CHANNEL. A user who is
+        moved to a lobby gets their own channel.
         """
         channel, permissions = _get_voice_channel(scope, channel_id)
+        if is_lobby(channel) and not scope.aggregate.user(member.user_id).bot:
+            channel = find_or_plan_channel(scope, channel, member)
+            permissions &= scope.permissions_in(channel)
         needs = P.CONNECT | P.MOVE_MEMBERS
         can_view = (
             resolve_permissions(scope.snapshot, member, channel, scope.runtime.wall_ms())
@@ -260,6 +283,8 @@ class VoiceModeration:
             )
             apply_voice_changes(scope.runtime, scope.aggregate, [(state, None)], by_moderator=True)
         elif self.target.id != state.channel_id:
+            await save_planned_channel(scope, self.target)
+            await add_guest(scope, self.target.id, state.user_id)
             options = {"channel_id": str(self.target.id), "count": "1"}
             await scope.write_audit(AuditDraft(AuditAction.MEMBER_MOVE, None, options=options))
             move_to_channel(scope.runtime, scope.aggregate, state, self.target)

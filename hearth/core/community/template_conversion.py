@@ -29,6 +29,7 @@ from hearth.core.guilds.models import GUILD_SETTINGS, Snapshot
 from hearth.core.guilds.roles import Role, RoleColorsObject
 from hearth.core.guilds.settings import template_values
 from hearth.core.permissions import role_rank
+from hearth.core.voice.temporary_channels import without_temporary_channels
 
 _FALLBACK_CHANNEL_TYPES: Mapping[int, int] = {
     ChannelType.GUILD_ANNOUNCEMENT: ChannelType.GUILD_TEXT,
@@ -40,6 +41,7 @@ _FALLBACK_CHANNEL_TYPES: Mapping[int, int] = {
 
 def serialize_guild(snapshot: Snapshot, is_visible: Callable[[Channel], bool]) -> TemplateGuild:
     """Return a guild without users, bots, images, or channels that `is_visible` rejects."""
+    snapshot = without_temporary_channels(snapshot)
     guild = snapshot.required_guild
     roles = [item for item in snapshot.roles.values() if not item.managed]
     roles.sort(key=lambda item: (item.id != guild.id, role_rank(item)))

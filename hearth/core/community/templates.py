@@ -75,6 +75,8 @@ class TemplateChannel(Struct, gc=False, kw_only=True):
     """The flags of a forum that has some. A Hearth extension."""
     voice_encryption: str | UnsetType = UNSET
     """The encryption mode of a voice channel, if it was set. A Hearth extension."""
+    creates_rooms: bool | UnsetType = UNSET
+    """True if joining the voice channel creates a voice room. A Hearth extension."""
 
 
 class TemplateGuild(Struct, gc=False, kw_only=True):

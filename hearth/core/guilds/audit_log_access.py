@@ -73,6 +73,8 @@ def with_entry_channel(
         entry = replace(entry, private_parent_id=channel.parent_id)
     if entry.action_type == AuditAction.CHANNEL_DELETE:
         entry = replace(entry, overwrites=channel.overwrites)
+    elif channel.temporary:  # It is about to go, and only administrators would see the entry.
+        channel = snapshot.channels.get(channel.temporary.lobby_id, channel)
     return replace(entry, channel_id=channel.parent_id if channel.is_thread else channel.id)
 
 

@@ -73,6 +73,7 @@ CHANNEL_SETTINGS = (
     Setting("rtc_region", _VOICE_TYPES, in_templates=False, in_exports=False),
     Setting("video_quality_mode", _VOICE_TYPES, in_templates=False),
     Setting("voice_encryption", frozenset({ChannelType.GUILD_VOICE})),
+    Setting("creates_rooms", frozenset({ChannelType.GUILD_VOICE})),
     Setting("default_auto_archive_duration"),
     Setting("default_thread_rate_limit_per_user"),
     Setting("link_previews"),
@@ -117,6 +118,24 @@ class ChannelBridge(Struct, frozen=True, gc=False):
     """Only earlier versions use this digest."""
     since_id: int
     agreement: Agreement | None = None
+
+
+class Temporary(Struct, frozen=True, gc=False, kw_only=True):
+    """The state of a temporary channel. See `core/voice/temporary_channels.py`."""
+
+    lobby_id: int
+    creator_id: int | None
+    """None once the creator has left the guild."""
+    locked: bool = False
+    guest_ids: tuple[int, ...] = ()
+    lobby_overwrites: tuple[Overwrite, ...] = ()
+    """A copy, so that deleting the lobby opens nothing."""
+    edits: tuple[Overwrite, ...] = ()
+    """The permissions that moderators have set on this channel itself."""
+    moderated_fields: tuple[str, ...] = ()
+    """The settings that a moderator has decided, and that the creator can no longer change."""
+    reportable_until_id: int = 0
+    """The newest message when the lock last shut somebody out. They can report up to this one."""
 
 
 @wire_name("Channel")
@@ -180,6 +199,8 @@ class Channel(Struct, frozen=True, gc=False, kw_only=True):
     bridge: ChannelBridge | None = None
     bridged_title_ms: int | None = None
     """When a thread's title was written, or 0 if its channel wasn't bridged then."""
+    creates_rooms: bool = False
+    temporary: Temporary | None = None
 
     @property
     def is_thread(self) -> bool:
@@ -211,6 +232,17 @@ class ChannelArchiveObject(Struct, gc=False):
 
     apps: bool
     invite: bool
+
+
+class TemporaryChannelObject(Struct, gc=False, kw_only=True):
+    """A voice room's origin, and who may join it while it is locked."""
+
+    lobby_id: str
+    creator_id: str | None
+    locked: bool
+    guest_ids: list[str]
+    moderated_fields: list[str]
+    """Those of `name`, `user_limit` and `locked` that the creator can no longer change."""
 
 
 class ChannelObject(Struct, gc=False, kw_only=True):
@@ -250,6 +282,10 @@ class ChannelObject(Struct, gc=False, kw_only=True):
     """Present if the channel is published on the web. Clients should tell writers."""
     bridged: bool | UnsetType = UNSET
     """True if messages here and in public threads also go to Discord."""
+    creates_rooms: bool | UnsetType = UNSET
+    """True if a user who joins this voice channel gets a voice room instead."""
+    temporary: TemporaryChannelObject | UnsetType = UNSET
+    """Present in a voice room, which is deleted with its messages once it is empty."""
 
 
 def channel_object(
@@ -289,6 +325,16 @@ def channel_object(
         rendered.topic = channel.topic
     elif channel.voice_encryption in ("off", "required"):
         rendered.voice_encryption = channel.voice_encryption
+    if channel.creates_rooms and kind == ChannelType.GUILD_VOICE:
+        rendered.creates_rooms = True
+    if state := channel.temporary:
+        rendered.temporary = TemporaryChannelObject(
+            lobby_id=str(state.lobby_id),
+            creator_id=None if state.creator_id is None else str(state.creator_id),
+            locked=state.locked,
+            guest_ids=[str(id) for id in state.guest_ids],
+            moderated_fields=[*state.moderated_fields],
+        )
     if kind in _VOICE_TYPES:
         rendered.bitrate = 64_000 if channel.bitrate is None else channel.bitrate
         rendered.user_limit = channel.user_limit or 0
@@ -372,6 +418,8 @@ class ChannelFields(Form, kw_only=True):
     """A Hearth extension."""
     voice_encryption: VoiceEncryption | UnsetType | None = UNSET
     """Whether a voice channel's calls are end-to-end encrypted. A Hearth extension."""
+    creates_rooms: bool | UnsetType | None = UNSET
+    """Whether joining a voice channel creates a voice room. A Hearth extension."""
 
     def values(self) -> dict[str, Any]:
         """Return the requested fields of `Channel`.
@@ -432,6 +480,15 @@ class ChannelCreateForm(ChannelFields, kw_only=True):
         """Yield errors for fields that don't suit the type."""
         yield from topic_problems(self.type or 0, self.topic)
         yield from encryption_problems(self.type or 0, self.voice_encryption)
+        if self.creates_rooms and self.type != ChannelType.GUILD_VOICE:
+            yield LOBBY_PROBLEM
+
+
+LOBBY_PROBLEM: FormProblem = (
+    ("creates_rooms",),
+    "CHANNEL_TYPE_INVALID",
+    "Only a voice channel can create rooms, and not a room or the inactive channel.",
+)
 
 
 EMPTY_NAME_PROBLEM: FormProblem = (

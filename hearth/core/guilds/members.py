@@ -224,10 +224,11 @@ class MembersQuery(Struct, kw_only=True):
 
 
 class MemberSearchQuery(Struct, kw_only=True):
-    """Query parameters for search_guild_members."""
+    """Query parameters for search_guild_members. `match_part` finds any part of a name."""
 
     query: Annotated[str, Meta(min_length=1, max_length=100)]
     limit: Annotated[int, Meta(ge=1, le=1000)] = 1
+    match_part: bool = False
 
 
 TIMEOUT_TOO_LONG: FormProblem = (

@@ -1,17 +1,18 @@
 """Guilds, and snapshots with everything that a permission check needs."""
 
-from collections.abc import Iterable, MutableMapping
+from collections.abc import Iterable, Mapping, MutableMapping
 from typing import Annotated
 
 from msgspec import UNSET, Meta, Struct, UnsetType
 from msgspec.structs import replace
 
+from hearth.core.community.role_menus import AutoRole, RoleMenu
 from hearth.core.community.scheduled_events.models import ScheduledEvent
 from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.members import Hold, Member
 from hearth.core.guilds.roles import Role, RoleObject, role_object
 from hearth.core.guilds.settings import Setting
-from hearth.core.messages.dms.models import Recipient
+from hearth.core.messages.dms.models import DmChannel, Recipient, as_member
 from hearth.core.messages.expressions.emojis import Emoji, EmojiObject, emoji_object
 from hearth.core.messages.expressions.stickers import Sticker, StickerObject, sticker_object
 from hearth.core.moderation.automod.models import AutomodRule
@@ -90,6 +91,11 @@ class Guild(Struct, frozen=True, gc=False, kw_only=True):
     """Until this time, newcomers wait in the queue."""
     raid_counts_from_ms: int | None = None
     """Joins before this time raise no alarm, because a moderator has dealt with them."""
+    greeting_text: str | None = None
+    greeting_channel_id: int | None = None
+    greeting_sender_id: int | None = None
+    """Set instead of the channel if the greeting is a DM: the manager who saved it."""
+    auto_role: AutoRole | None = None
 
 
 class MemberSummary(Struct, frozen=True, gc=False, array_like=True):
@@ -111,7 +117,8 @@ class Snapshot(Struct, kw_only=True):
     """
 
     guild: Guild | None
-    channels: dict[int, Channel]
+    channels: Mapping[int, Channel]
+    """A dict, or a `ChannelTable` in a worker that can have partial replicas."""
     roles: dict[int, Role]
     members: MutableMapping[int, Member]
     """A dict or a `MemberTable`. To scan them all, see `member_table.py`."""
@@ -143,6 +150,21 @@ class Snapshot(Struct, kw_only=True):
     """Whether this replica has only some `members`, and no `presences`. See `partial.py`."""
     counts: tuple[int, int] | None = None
     """`member_count` and `online_count` of another leader's guild, in a copy with few members."""
+    role_menus: dict[int, RoleMenu] = {}
+    """By the ID of the message."""
+
+    @classmethod
+    def of_dm(cls, dm: DmChannel, users: Iterable[User]) -> "Snapshot":
+        """Return the snapshot of a DM."""
+        return cls(
+            guild=None,
+            channels={dm.channel.id: dm.channel},
+            roles={},
+            members={recipient.user_id: as_member(recipient) for recipient in dm.recipients},
+            users={user.id: user for user in users},
+            presences={},
+            recipients={recipient.user_id: recipient for recipient in dm.recipients},
+        )
 
     @property
     def member_count(self) -> int:

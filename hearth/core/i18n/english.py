@@ -44,7 +44,6 @@ Passwords, tokens and secrets are kept only as hashes or sealed, and are not her
 
 ENGLISH: Final = Translations(
     language="en",
-    date="%d %B %Y, %H:%M UTC",
     reset=AccountEmailTexts(
         subject="Set a new password",
         text=("You can set a new password for your account {user} on {server}.",),
@@ -137,6 +136,7 @@ ENGLISH: Final = Translations(
         " problem lasts.",
     ),
     device="{client} on {system}",
+    voice_room="{name}'s room",
     unknown_device="An unknown device",
     login_facts="{device}, {date}",
     login_facts_address="{device}, from the address {address}, {date}",
@@ -214,6 +214,7 @@ ENGLISH: Final = Translations(
             "→ Raid protection.",
         }
     ),
+    greeting_label="Automatic greeting from the community {community}",
     bridge_paused="**The Discord bridge is paused in {channel}.** Messages don't cross until the "
     "owner resumes it under Community settings → Integrations → Discord bridge.",
     bridge_attention="**The Discord bridge needs attention in {channel}.** Permissions have "

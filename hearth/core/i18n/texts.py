@@ -122,8 +122,6 @@ class Translations(Struct, frozen=True, gc=False, kw_only=True):
     """All strings for one language. `language` is its tag for pages and emails."""
 
     language: str
-    date: str
-    """The `strftime` format for a UTC date and time."""
     reset: AccountEmailTexts
     confirm: AccountEmailTexts
     address_changed: AccountEmailTexts
@@ -136,6 +134,7 @@ class Translations(Struct, frozen=True, gc=False, kw_only=True):
     alert: AccountEmailTexts
     device: str
     unknown_device: str
+    voice_room: str
     login_facts: str
     login_facts_address: str
     digest: DigestEmailTexts
@@ -149,6 +148,7 @@ class Translations(Struct, frozen=True, gc=False, kw_only=True):
     invite_description: str
     retention_alert: str
     raid_alert: Plural
+    greeting_label: str
     bridge_paused: str
     bridge_attention: str
     repair_alert: str

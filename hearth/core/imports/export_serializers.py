@@ -29,6 +29,7 @@ from hearth.core.imports.foreign import (
     ForeignUser,
 )
 from hearth.core.imports.messages import find_custom_emojis
+from hearth.core.imports.role_menus import serialize_role_menus
 from hearth.core.imports.sanitize import Json
 from hearth.core.messages.expressions.emojis import Emoji
 from hearth.core.messages.files.attachments import Attachment
@@ -66,6 +67,8 @@ def serialize_guild(snapshot: Snapshot, images: ImageFiles) -> ForeignGuild:
         **_shared_fields(guild, ForeignGuild),
         icon_url=images.get(f"icons/{guild.id}"),
         banner_url=images.get(f"banners/{guild.id}"),
+        role_menus=serialize_role_menus(snapshot.role_menus.values()),
+        auto_role_id=guild.auto_role and guild.auto_role.role_id,
         roles=[
             ForeignRole(
                 **_shared_fields(role, ForeignRole),

@@ -134,6 +134,7 @@ class ForeignChannel(Struct, kw_only=True, omit_defaults=True):
     thread_metadata: ForeignThreadState | None = None
     member_ids: list[int] = []
     """The members of a thread."""
+    creates_rooms: bool = False
 
 
 class ForeignEmoji(Struct, kw_only=True, omit_defaults=True):
@@ -155,6 +156,35 @@ class ForeignSticker(Struct, kw_only=True, omit_defaults=True):
     tags: str = ""
     format_type: int = 1
     url: str | None = None
+
+
+class ForeignMenuOption(Struct, kw_only=True, omit_defaults=True):
+    """A role in a role menu."""
+
+    role_id: int
+    emoji: ForeignEmoji | None = None
+    label: str = ""
+
+
+class ForeignRoleMenu(Struct, kw_only=True, omit_defaults=True):
+    """A role menu from another Hearth. `style` is "buttons" or "reactions"."""
+
+    message_id: int
+    channel_id: int
+    style: str
+    single_select: bool = False
+    options: list[ForeignMenuOption] = []
+
+
+class ForeignFeed(Struct, kw_only=True, omit_defaults=True):
+    """A feed. It has no `url` if that may contain a secret."""
+
+    id: int
+    channel_id: int
+    name: str = ""
+    url: str | None = None
+    role_id: int | None = None
+    tag_id: int | None = None
 
 
 class ForeignGuild(Struct, kw_only=True, omit_defaults=True):
@@ -188,8 +218,13 @@ class ForeignGuild(Struct, kw_only=True, omit_defaults=True):
     channels: list[ForeignChannel] = []
     emojis: list[ForeignEmoji] = []
     stickers: list[ForeignSticker] = []
+    feeds: list[ForeignFeed] = []
     features: list[str] = []
     incidents_data: dict[str, Any] = {}
+    greeting_text: str | None = None
+    greeting_channel_id: int | None = None
+    role_menus: list[ForeignRoleMenu] = []
+    auto_role_id: int | None = None
 
 
 class ForeignAttachment(Struct, kw_only=True, omit_defaults=True):

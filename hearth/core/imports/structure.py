@@ -11,6 +11,7 @@ from typing import Any, TypeVar, get_args
 from msgspec import Struct, inspect
 from msgspec.structs import replace
 
+from hearth.core.community.greetings import MAX_GREETING_LENGTH
 from hearth.core.guilds.channels import (
     CHANNEL_SETTINGS,
     FORUM_TYPES,
@@ -48,6 +49,7 @@ from hearth.core.imports.foreign import (
     ForeignThreadState,
 )
 from hearth.core.imports.restrictions import report_channel_restrictions, report_guild_restrictions
+from hearth.core.imports.role_menus import convert_auto_role
 from hearth.core.imports.sanitize import LossTracker, as_timestamp_ms, clamp, valid_id
 from hearth.core.messages.expressions.emojis import Emoji
 from hearth.core.messages.expressions.stickers import Sticker
@@ -75,6 +77,7 @@ _SPECIAL_CHANNELS = {
     "rules_channel_id": _TEXT_TYPES,
     "public_updates_channel_id": _TEXT_TYPES,
     "safety_alerts_channel_id": _TEXT_TYPES,
+    "greeting_channel_id": _TEXT_TYPES,
 }
 
 F = TypeVar("F", ForeignRole, ForeignChannel, ForeignEmoji, ForeignSticker)
@@ -135,9 +138,12 @@ def convert_guild(foreign: ForeignGuild, owner_id: int, losses: LossTracker) -> 
         description=losses.clean_text(foreign.description, 300, foreign.name),
         features=tuple(features),
         nsfw_level=clamp(foreign.nsfw_level, 0, 3),
+        auto_role=convert_auto_role(foreign),
         bots_capped=foreign.bots_capped,
         raid_protection=foreign.raid_protection,
         raid_limit=clamp(foreign.raid_limit or 0, 0, 10_000) or None,
+        # A DM greeting arrives without its sender, or a file could send DMs in anybody's name.
+        greeting_text=losses.clean_text(foreign.greeting_text, MAX_GREETING_LENGTH, foreign.name),
         **_imported_values(GUILD_SETTINGS, foreign, GuildPatch, losses),
     )
     report_guild_restrictions(foreign, losses)

@@ -276,6 +276,10 @@ class MessageLog(Protocol):
         """
         ...
 
+    def open_new_dm(self, channel_id: int) -> None:
+        """Like `open_aggregate`, for a led DM that can't have a message yet. It reads nothing."""
+        ...
+
     def close_aggregate(self, aggregate_id: int) -> None:
         """Free what `open_aggregate` loaded."""
         ...
@@ -393,6 +397,10 @@ class MessageLog(Protocol):
 
     def last_pin_ms(self, channel_id: int) -> int | None:
         """Return the time of a channel's newest pin, or None if it has none."""
+        ...
+
+    def may_have_nonce(self, key: bytes, above_id: int) -> bool:
+        """Return False only if no message above an ID has the nonce `key`. Needs no preload."""
         ...
 
     def find_nonce(self, key: bytes, wall_ms: int) -> int | None:

@@ -173,6 +173,7 @@ class WebhookOrigin(Struct, frozen=True, gc=False, array_like=True):
     name: str | None = None
     avatar: str | None = None
     creator_id: int | None = None
+    is_greeting: bool = False
 
 
 class Message(Struct, frozen=True, gc=False, cache_hash=True, array_like=True, kw_only=True):
@@ -562,6 +563,8 @@ class MessageCreateForm(FieldsWithPoll, kw_only=True):
     """False keeps the message from crossing a bridge to Discord."""
     first_attempt_ms: Annotated[int, Meta(ge=0, le=1 << 42)] | None = None
     """For a retry, the server's time before the first attempt. It covers an expired nonce."""
+    written_after_id: Snowflake | None = None
+    """A message that the channel had before the first attempt. It shortens the search for one."""
 
 
 class MessageEdit(MessageFields, kw_only=True):

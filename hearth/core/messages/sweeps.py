@@ -36,7 +36,7 @@ class MessageSweep(Struct, frozen=True, kw_only=True):
         if self.author_id:
             # An alert has the user as its author, but is evidence for moderators.
             is_alert = message.type == MessageType.AUTO_MODERATION_ACTION
-            return message.author_id == self.author_id and not is_alert
+            return self.author_id in swept_user_ids(message) and not is_alert
         if message.type == MessageType.THREAD_STARTER_MESSAGE or message.id == self.channel_id:
             return False  # It goes with its thread.
         return first_id(message.edited_at_ms or 0) <= self.newest
@@ -46,6 +46,13 @@ class MessageSweep(Struct, frozen=True, kw_only=True):
         """All fields but `newest`, which is the marker's value."""
         fields = self.channel_id, self.author_id, self.oldest, self.action_id, self.keeps_pins
         return int.from_bytes(_MARKER.pack(*fields))
+
+
+def swept_user_ids(message: Message) -> tuple[int, ...]:
+    """Return the users whose sweeps delete a message. A greeting is its members' join message."""
+    if message.via is not None and message.via.is_greeting:
+        return (*message.mentions, message.author_id)
+    return (message.author_id,)
 
 
 def decode_sweep(marker_id: int, newest: int) -> MessageSweep:

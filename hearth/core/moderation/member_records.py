@@ -1,7 +1,7 @@
 """Moderation records for members, and the request and response models for member search."""
 
 from collections.abc import Iterable
-from typing import Annotated, Literal
+from typing import Annotated, Final, Literal
 
 from msgspec import Meta, Struct
 
@@ -18,6 +18,16 @@ MAX_BULK_MEMBERS = 200
 """Maximum number of members in one action."""
 
 
+class GreetingState:
+    """The values of `JoinSource.greeting`."""
+
+    NONE: Final = 0
+    DUE: Final = 1
+    """The member is greeted once they are admitted."""
+    DONE: Final = 2
+    """This outlasts the membership, so that nobody is greeted for rejoining."""
+
+
 @wire_name("Arrival")
 class JoinSource(Struct, frozen=True, gc=False, kw_only=True):
     """The invite that a user last joined a guild with.
@@ -29,6 +39,7 @@ class JoinSource(Struct, frozen=True, gc=False, kw_only=True):
     user_id: int
     code: str | None = None
     inviter_id: int | None = None
+    greeting: int = GreetingState.NONE
 
 
 @wire_name("FormerName")

@@ -60,6 +60,8 @@ class NotificationPreferences(Struct, frozen=True, kw_only=True):
     allowed_user_ids: tuple[int, ...] = ()
     show_text: bool = True
     mail: DigestFrequency = "hourly"
+    automatic_time_zone: bool = True
+    """Whether clients set `time_zone` to that of the device in use."""
 
 
 DEFAULT_PREFERENCES = NotificationPreferences()
@@ -178,6 +180,7 @@ class PreferencesObject(Struct, gc=False, kw_only=True):
     allowed_user_ids: list[str]
     show_text: bool
     mail: DigestFrequency
+    automatic_time_zone: bool
 
 
 def preferences_object(preferences: NotificationPreferences) -> PreferencesObject:
@@ -190,6 +193,7 @@ def preferences_object(preferences: NotificationPreferences) -> PreferencesObjec
         allowed_user_ids=[str(user_id) for user_id in preferences.allowed_user_ids],
         show_text=preferences.show_text,
         mail=preferences.mail,
+        automatic_time_zone=preferences.automatic_time_zone,
     )
 
 
@@ -245,6 +249,8 @@ class PreferencesPatch(Form, kw_only=True):
     )
     show_text: bool | UnsetType = UNSET
     mail: DigestFrequency | UnsetType = UNSET
+    automatic_time_zone: bool | UnsetType = UNSET
+    """Defaults to false if `time_zone` is given, so that a chosen zone stays."""
 
     def problems(self) -> Iterable[FormProblem]:
         """Check the time zone, and that each keyword has a letter or digit."""

@@ -27,6 +27,7 @@ from hearth.core.users.presence import (
 )
 from hearth.core.users.relationships import RelationshipObject
 from hearth.core.users.settings import NotificationSettingsObject
+from hearth.core.voice.remotes import RemoteActivity
 from hearth.core.wire_names import wire_name
 
 
@@ -248,20 +249,24 @@ class UserGifsUpdate(UserEvent):
 @event("VOICE_REMOTE_SIGNAL", intent=USERS_ONLY_INTENT, to="user")
 @wire_name("VoiceRemoteSignal")
 class VoiceRemoteSignal(UserEvent):
-    """A paired remote asks one login session to talk, mute, deafen or report its status."""
+    """A paired remote asks a login to talk, mute, deafen, report its status or show a game."""
 
     remote_id: int
     session: str
     action: str
     sent_at_ms: int
+    activity: RemoteActivity | None = None
 
     def data(self, context: EventContext) -> Any:
-        return {
+        data: dict[str, Any] = {
             "remote_id": str(self.remote_id),
             "auth_session_id_hash": self.session,
             "action": self.action,
             "sent_at_ms": self.sent_at_ms,
         }
+        if self.activity is not None:
+            data["activity"] = self.activity
+        return data
 
 
 @event("USER_SETTINGS_UPDATE", intent=USERS_ONLY_INTENT, to="user")
@@ -324,6 +329,18 @@ class RecentMentionDelete(UserEvent):
 
     message_id: int
     channel: int = 0
+
+    def data(self, context: EventContext) -> Any:
+        return {"message_id": str(self.message_id), "channel_id": str(self.channel)}
+
+
+@event("RECENT_MENTION_RESTORE", intent=USERS_ONLY_INTENT, to="user")
+@wire_name("RecentMentionRestore")
+class RecentMentionRestore(UserEvent):
+    """The user returned a message to the list of recent mentions."""
+
+    message_id: int
+    channel: int
 
     def data(self, context: EventContext) -> Any:
         return {"message_id": str(self.message_id), "channel_id": str(self.channel)}

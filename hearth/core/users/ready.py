@@ -5,6 +5,7 @@ from msgspec import Struct
 from hearth.core.messages.dms.models import DmChannel
 from hearth.core.notifications.email.models import EmailAddress
 from hearth.core.users.auth.models import Account
+from hearth.core.users.models import User
 from hearth.core.users.settings import UserState
 
 
@@ -29,7 +30,7 @@ class ReadyData(Struct, frozen=True, gc=False, kw_only=True):
 class TokenOwner(Struct, frozen=True, gc=False):
     """A token's user, with the fields that affect authorization."""
 
-    user_id: int
+    user: User
     mfa: bool
     flags: int
     """The flags of a bot's application."""

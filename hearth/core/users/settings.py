@@ -24,6 +24,7 @@ MAX_OVERRIDES = 1000
 
 MAX_FAVORITE_CHANNELS = 100
 """Counts favorite channels and pinned DMs together."""
+MAX_FAVORITE_EMOJIS = 100
 
 
 @wire_name("Setting")
@@ -319,22 +320,28 @@ class AckPut(Struct, kw_only=True):
     token: Any = None
 
 
+MAX_BULK_ACKS = 5000
+
+
 class BulkAck(Struct, kw_only=True):
     """One channel of ack_bulk, and its last read message.
 
     With `read_at`, in Unix milliseconds, it is ignored if the channel was marked as unread later.
+    With `manual`, the later messages become unread again. With `to_newest`, they are read too.
     """
 
     channel_id: Snowflake
     message_id: Snowflake
     read_state_type: Annotated[int, Meta(ge=0, le=5)] = 0
     read_at: Annotated[int, Meta(ge=0, le=2**53 - 1)] | None = None
+    manual: bool = False
+    to_newest: bool = False
 
 
 class BulkAckPut(Struct, kw_only=True):
     """Request body for ack_bulk."""
 
-    read_states: Annotated[list[BulkAck], Meta(max_length=100)]
+    read_states: Annotated[list[BulkAck], Meta(max_length=MAX_BULK_ACKS)]
 
 
 class RecentMentionsQuery(Struct, kw_only=True):
@@ -351,6 +358,8 @@ class RecentMentionsQuery(Struct, kw_only=True):
 
 Ids = Annotated[list[Snowflake], Meta(max_length=1000)]
 FavoriteIds = Annotated[list[Snowflake], Meta(max_length=MAX_FAVORITE_CHANNELS)]
+EmojiKey = Annotated[str, Meta(min_length=1, max_length=32)]
+FavoriteEmojis = Annotated[list[EmojiKey], Meta(max_length=MAX_FAVORITE_EMOJIS)]
 
 
 class FriendSources(Struct, kw_only=True):
@@ -397,6 +406,8 @@ class UserSettingsPatch(Form, kw_only=True, omit_defaults=True):
     explicit_content_filter: Annotated[int, Meta(ge=0, le=2)] | UnsetType = UNSET
     favorite_channels: FavoriteIds | UnsetType = UNSET
     """Favorite channels and pinned DMs, oldest first. Discord has no such setting."""
+    favorite_emojis: FavoriteEmojis | UnsetType = UNSET
+    """Standard emojis and the IDs of custom ones, oldest first. Discord has no such setting."""
     friend_discovery_flags: Bits | UnsetType = UNSET
     friend_source_flags: FriendSources | UnsetType | None = UNSET
     gif_auto_play: bool | UnsetType = UNSET
@@ -408,6 +419,8 @@ class UserSettingsPatch(Form, kw_only=True, omit_defaults=True):
     guild_positions: Ids | UnsetType = UNSET
     inline_attachment_media: bool | UnsetType = UNSET
     inline_embed_media: bool | UnsetType = UNSET
+    last_channel_id: Snowflake | UnsetType | None = UNSET
+    """The channel at which a new device opens. Discord has no such setting."""
     locale: Annotated[str, Meta(min_length=2, max_length=16)] | UnsetType = UNSET
     locale_confirmed: bool | UnsetType = UNSET
     """Set with `locale`. If false, English may only be a fallback. Discord has no such setting."""
@@ -453,6 +466,7 @@ DEFAULT_USER_SETTINGS: dict[str, Any] = {
     "enable_tts_command": True,
     "explicit_content_filter": 0,
     "favorite_channels": [],
+    "favorite_emojis": [],
     "friend_discovery_flags": 0,
     "friend_source_flags": {"all": True, "mutual_friends": True, "mutual_guilds": True},
     "gif_auto_play": True,
@@ -462,6 +476,7 @@ DEFAULT_USER_SETTINGS: dict[str, Any] = {
     "guild_positions": [],
     "inline_attachment_media": True,
     "inline_embed_media": True,
+    "last_channel_id": None,
     "locale": "en-US",
     "locale_confirmed": False,
     "message_display_compact": False,

@@ -38,6 +38,14 @@ def is_full(snapshot: Snapshot, channel: Channel, user_id: int) -> bool:
     return bool(channel.user_limit) and occupants >= (channel.user_limit or 0)
 
 
+def is_let_in(channel: Channel, state: VoiceState) -> bool:
+    """Return whether a moderator's move stands in for CONNECT. Behind a lock, only for guests."""
+    room = channel.temporary
+    if room is not None and room.locked:
+        return state.let_in and state.user_id in (room.creator_id, *room.guest_ids)
+    return state.let_in
+
+
 def can_stay(snapshot: Snapshot, state: VoiceState, wall_ms: int) -> bool:
     """Return whether a user may stay in their channel.
 
@@ -52,7 +60,7 @@ def can_stay(snapshot: Snapshot, state: VoiceState, wall_ms: int) -> bool:
     permissions = resolve_permissions(snapshot, member, channel, wall_ms)
     if member.is_read_only(wall_ms) and not permissions & P.ADMINISTRATOR:
         return False
-    needs = P.VIEW_CHANNEL if state.let_in else P.VIEW_CHANNEL | P.CONNECT
+    needs = P.VIEW_CHANNEL if is_let_in(channel, state) else P.VIEW_CHANNEL | P.CONNECT
     return permissions & needs == needs
 
 

@@ -248,10 +248,22 @@ class VoiceNodeRegistry:
         """Return the regions that have a node, or had one a moment ago."""
         return sorted({record.node.region for record in self._records.values()})
 
-    def place_room(self, snapshot: Snapshot, channel_id: int) -> str:
-        """Return the ID of the node that a channel's room belongs on."""
-        channel = snapshot.channels.get(channel_id)
-        return self.choose_node(channel and channel.rtc_region, room_node_id(snapshot, channel_id))
+    def place_room(self, snapshot: Snapshot, channel_id: int, nearby: str | None = None) -> str:
+        """Return the ID of the node that a channel's room belongs on.
+
+        Unless the channel names a known region, a room starts in the first caller's, `nearby`, and
+        then stays in the region where it is.
+        """
+        channel, current = snapshot.channels.get(channel_id), room_node_id(snapshot, channel_id)
+        region = channel and channel.rtc_region
+        if region not in self.regions():
+            region = self.region_of(current) or nearby
+        return self.choose_node(region, current)
+
+    def region_of(self, node_id: str) -> str | None:
+        """Return the region of a node that runs, or did a moment ago."""
+        node = self.node(node_id)
+        return None if node is None else node.region
 
     def choose_node(self, region: str | None, current: str = "") -> str:
         """Return the best node's ID for a room, or `current` if there is no better node.

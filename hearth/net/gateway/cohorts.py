@@ -6,6 +6,7 @@ each get their own.
 
 from collections.abc import Hashable, Iterable, Iterator
 
+from hearth.core.empty import EMPTY
 from hearth.core.events.base import Event
 from hearth.core.guilds.models import Snapshot
 from hearth.core.users.subscriptions import LARGE_GUILD_THRESHOLD
@@ -37,8 +38,8 @@ class GuildSessions:
         """Whether the sessions know it as large. Commits change a snapshot's members in place."""
         self.cohorts: dict[Hashable, Cohort] = {}
         self.history = HistoryFilter()
-        self._by_channel: dict[int, list[Cohort]] = {}
-        self._by_messages: dict[int, list[Cohort]] = {}
+        self._by_channel: dict[int, list[Cohort]] = EMPTY
+        self._by_messages: dict[int, list[Cohort]] = EMPTY
 
     def join(self, session: Session, snapshot: Snapshot) -> Cohort:
         """Move a session into the cohort for its member's current roles."""
@@ -130,6 +131,7 @@ class GuildSessions:
             if not (bit := self.visibility.bit(channel_id)):
                 return []  # Possibly a thread; see `threads.py`.
             cohorts = [cohort for cohort in self.cohorts.values() if cohort.visible & bit]
+            self._by_channel = self._by_channel or {}
             self._by_channel[channel_id] = cohorts
         return cohorts
 
@@ -140,6 +142,7 @@ class GuildSessions:
             if not (bit := self.visibility.bit(channel_id)):
                 return []  # Possibly a thread; see `threads.py`.
             cohorts = [cohort for cohort in self.cohorts.values() if cohort.readable & bit]
+            self._by_messages = self._by_messages or {}
             self._by_messages[channel_id] = cohorts
         return cohorts
 
@@ -153,8 +156,7 @@ class GuildSessions:
 
     def _clear_caches(self) -> None:
         """Forget which cohorts see and read which channels."""
-        self._by_channel.clear()
-        self._by_messages.clear()
+        self._by_channel = self._by_messages = EMPTY
         self.history.invalidate()
 
     def sessions(self) -> Iterator[Session]:

@@ -118,6 +118,7 @@ async def handle_command(
     guild_ids = requested_guild_ids(body)
     if isinstance(body, UpdateVoiceState):
         params["endpoint"] = endpoint
+        params["region"] = hub.runtime.voice.region
         home_id = body.guild_id or body.channel_id or 0
         if body.rejoin_session_id and hub.voice.is_elsewhere(session.user_id, home_id):
             _refuse_rejoin(hub, session, body, "elsewhere")
@@ -168,7 +169,7 @@ async def _dispatch(
 ) -> bool:
     """Run an operation and send its result. Return False on error.
 
-    Only rate limit errors and refused rejoins are reported to the client.
+    Only rate limit errors and refused rejoins or voice rooms are reported to the client.
     """
     op = operation.op or 0
     try:
@@ -210,7 +211,10 @@ def _report_error(
     payload = ready.build_rate_limited(operation.op or 0, body, params.get("guild_id"), exc)
     if payload is not None:
         hub.send(session, payload)
-    if isinstance(body, UpdateVoiceState) and body.rejoin_session_id:
+    if isinstance(body, UpdateVoiceState) and (reason := exc.extra.get("join_refusal")):
+        d = {"channel_id": str(body.channel_id), "reason": reason}
+        hub.send(session, Payload.from_json("VOICE_JOIN_REFUSED", _encode(d)))
+    elif isinstance(body, UpdateVoiceState) and body.rejoin_session_id:
         if reason := exc.extra.get("rejoin_refusal"):
             _refuse_rejoin(hub, session, body, reason)
         elif exc.error.status == HTTPStatus.FORBIDDEN:

@@ -793,8 +793,8 @@ async def _load_login_data(runtime: Runtime, user_id: int, *, bot: bool) -> Read
     if bot:
         return await runtime.metadata.ready_data(user_id, bot=True)
     await catch_up(runtime)  # Sending a message marks its channel as read.
-    await runtime.read_states.flush_user(user_id)
-    return await runtime.metadata.ready_data(user_id)
+    read = partial(runtime.metadata.ready_data, user_id)
+    return await runtime.read_states.read_flushed(user_id, read)
 
 
 def parse_compression(query: Mapping[str, str]) -> Compression:

@@ -145,6 +145,7 @@ class DmReplicas:
         if not local_users and channel_id not in self._loading:
             return False
         if channel_id not in self._loading:
+            self._runtime.remember_channels(channel_id, [channel_id])
             self._runtime.tasks.start(self._load_new(channel_id), name="follow")
         self._add(channel_id, local_users)
         sessions = {i: list(self._by_user.get(i, ())) for i in self.users.get(channel_id, ())}

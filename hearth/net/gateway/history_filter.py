@@ -7,6 +7,7 @@ moderation bot would otherwise miss spam that is edited in after each reconnect.
 
 from collections.abc import Hashable, Mapping
 
+from hearth.core.empty import EMPTY
 from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.events import MessageCreate, MessageUpdate
 from hearth.core.messages.models import Message
@@ -16,6 +17,9 @@ from hearth.net.gateway.session import Cohort, Session
 FRESH_EDIT_MS = 30_000
 """Age up to which an edit is taken as the cause of an update, and not a pin or a flag."""
 
+_NO_KEYS = frozenset[Hashable]()
+"""Shared, because each empty set takes 216 bytes."""
+
 
 class HistoryFilter:
     """Tracks which sessions of one guild lack history, and what they have received live."""
@@ -23,8 +27,8 @@ class HistoryFilter:
     __slots__ = ("_first_live", "_restricted")
 
     def __init__(self) -> None:
-        self._restricted: dict[int, frozenset[Hashable]] = {}
-        self._first_live: dict[Session, dict[int, int]] = {}
+        self._restricted: dict[int, frozenset[Hashable]] = EMPTY
+        self._first_live: dict[Session, dict[int, int]] = EMPTY
         """By session and channel: the first message of an uninterrupted run of live messages."""
 
     def restricted(
@@ -38,13 +42,15 @@ class HistoryFilter:
                 return frozenset()
             if channel.is_thread:
                 return self.restricted(snapshot, cohorts, channel.parent_id or 0)
-            keys = self._restricted[channel_id] = frozenset(
+            keys = frozenset(
                 key
                 for key, cohort in cohorts.items()
                 # All members of a cohort have the same permissions.
                 if (member := snapshot.members.get(next(iter(cohort.sessions)).user_id)) is None
                 or not can_read_history(snapshot, member, channel)
             )
+            self._restricted = self._restricted or {}
+            self._restricted[channel_id] = keys or _NO_KEYS
         return keys
 
     def admit(self, session: Session, event: MessageCreate, wall_ms: int) -> bool:
@@ -54,6 +60,7 @@ class HistoryFilter:
             if is_bot and edited_ms is not None and wall_ms - edited_ms < FRESH_EDIT_MS:
                 return True
             return self.has_seen(session, event.message)
+        self._first_live = self._first_live or {}
         self._first_live.setdefault(session, {}).setdefault(event.channel_id, event.message.id)
         return True
 
@@ -66,7 +73,7 @@ class HistoryFilter:
 
     def invalidate(self) -> None:
         """Drop cached permissions, after roles, channels or cohorts have changed."""
-        self._restricted.clear()
+        self._restricted = EMPTY
 
     def forget(self, session: Session) -> None:
         """End a session's runs, because it may miss messages from now on."""

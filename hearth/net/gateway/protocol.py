@@ -12,7 +12,7 @@ from msgspec.structs import fields
 
 from hearth.core.events.base import KNOWN_INTENTS
 from hearth.core.users.presence import PresencePut, parse_presence
-from hearth.core.users.settings import BulkAckPut
+from hearth.core.users.settings import BulkAck
 
 HEARTBEAT_INTERVAL_S = 41.25
 """The heartbeat interval in HELLO."""
@@ -128,9 +128,10 @@ class Heartbeat(Struct, frozen=True):
     seq: int | None
 
 
-class ReadMarks(BulkAckPut, kw_only=True):
+class ReadMarks(Struct, kw_only=True):
     """Opcode 100: all unconfirmed read marks of a client. The confirmation repeats `nonce`."""
 
+    read_states: Annotated[list[BulkAck], Meta(max_length=100)]
     nonce: int
 
 

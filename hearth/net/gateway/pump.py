@@ -128,9 +128,9 @@ class WritePump:
 
     # Writing behind a cluster's session journal
 
-    def defer_to(self, on_dirty: Callable[[], None]) -> None:
+    def defer_to(self, on_dirty: Callable[[], None], flush: Callable[[Session], None]) -> None:
         """Stop writing. After `on_dirty`, the caller must use `take_dirty` and `write_run`."""
-        self._begin_round, self.flush = on_dirty, self.mark_dirty
+        self._begin_round, self.flush = on_dirty, flush
         self._max_delayed = 0  # The journal must see every event in its own round.
 
     def mark_dirty(self, session: Session) -> None:

@@ -287,7 +287,11 @@ def _split_guild(
     if not small:
         own = snapshot.members[session.user_id]
         guild["members"] = [member_object(own, aggregate.user(own.user_id))]
-    return guild, _load_parts(aggregate, snapshot, visible, roster, loader)
+    is_first_login = not aggregate.has_part_cache
+    parts = _load_parts(aggregate, snapshot, visible, roster, loader)
+    if is_first_login and snapshot.is_partial:
+        aggregate.part_cache.clear()  # Most partial replicas get no second login before `prune`.
+    return guild, parts
 
 
 def _load_parts(

@@ -13,6 +13,7 @@ from msgspec import Raw
 
 from hearth.actions.guilds.partial_replicas import PackedRoster
 from hearth.core.community.scheduled_events.objects import scheduled_event_object
+from hearth.core.guilds.channel_table import unpack_channels
 from hearth.core.guilds.channels import channel_object
 from hearth.core.guilds.members import MemberObject
 from hearth.core.guilds.models import Snapshot, guild_object
@@ -81,10 +82,10 @@ def channel_sources(snapshot: Snapshot) -> tuple[object, ...]:
 
 def channel_fields(snapshot: Snapshot, visible: Sequence[int], heads: Heads) -> dict[str, Any]:
     """Return the fields that depend on the visible channels."""
-    visible_ids = set(visible)
+    visible_ids, channels = set(visible), unpack_channels(snapshot.channels)
     return {
         "channels": [
-            channel_object(snapshot.channels[id], *head, in_event=True)
+            channel_object(channels[id], *head, in_event=True)
             for id, head in zip(visible, heads, strict=True)
         ],
         "guild_scheduled_events": [

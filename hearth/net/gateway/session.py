@@ -9,6 +9,7 @@ from copy import copy
 from itertools import accumulate, islice
 from operator import attrgetter
 
+from hearth.core.empty import EMPTY
 from hearth.core.users.presence import PresencePut
 from hearth.core.visibility import VisibilityIndex, message_access, visible_channels
 from hearth.net.compression.policy import Spans
@@ -150,7 +151,7 @@ class Cohort:
         self.roles = roles
         self.user_id = user_id
         self.sessions: dict[Session, None] = {}
-        self.bots: dict[Session, None] = {}
+        self.bots: dict[Session, None] = EMPTY
         """Those of `sessions` that belong to bots."""
         self.queues: Sequence[list[QueuedPayload]] = ()
         """The `events` lists of users' sessions. Empty until `build_queues` runs."""
@@ -163,6 +164,7 @@ class Cohort:
     def add(self, session: "Session") -> None:
         self.sessions[session] = None
         if not session.is_user:
+            self.bots = self.bots or {}
             self.bots[session] = None
         self.queues, self.unfocused, self.dirty_round = (), None, -1
 
@@ -174,7 +176,7 @@ class Cohort:
     def empty_copy(self) -> "Cohort":
         """Return a copy without sessions."""
         part = copy(self)
-        part.sessions, part.bots, part.queues, part.unfocused = {}, {}, (), None
+        part.sessions, part.bots, part.queues, part.unfocused = {}, EMPTY, (), None
         return part
 
     def build_queues(self) -> Sequence[list[QueuedPayload]]:

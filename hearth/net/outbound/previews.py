@@ -1,21 +1,30 @@
-"""Fetches pages and images for link previews."""
+"""Fetches pages and images for link previews, and feeds."""
 
 import re
 import time
 import zlib
-from collections.abc import AsyncGenerator
+from collections.abc import AsyncGenerator, Mapping
 from contextlib import aclosing, asynccontextmanager
 from urllib.parse import quote, urljoin, urlsplit
 
-from aiohttp import ClientError, ClientResponse, ClientSession, ClientTimeout, CookieJar
+from aiohttp import (
+    ClientConnectorCertificateError,
+    ClientError,
+    ClientResponse,
+    ClientSession,
+    ClientTimeout,
+    CookieJar,
+)
 from yarl import URL
 
 from hearth.core.messages.previews.ports import (
+    FetchBlockedError,
+    FetchCertificateError,
     FetchError,
     FetchStatusError,
     WebResponse,
 )
-from hearth.net.outbound.policy import OutboundPolicy
+from hearth.net.outbound.policy import BlockedHostError, OutboundPolicy
 from hearth.util.urls import strip_credentials
 
 REQUEST_TIMEOUT_S = 5.0
@@ -46,10 +55,12 @@ class HttpWebClient:
         self._policy = policy
 
     @asynccontextmanager
-    async def get(self, url: str, timeout_s: float | None = None) -> AsyncGenerator[WebResponse]:
+    async def get(
+        self, url: str, timeout_s: float | None = None, headers: Mapping[str, str] | None = None
+    ) -> AsyncGenerator[WebResponse]:
         # A new session is cheap, and shares no state with the next request.
         async with self._policy.create_session(
-            headers=HEADERS,
+            headers={**HEADERS, **(headers or {})},
             auto_decompress=False,
             max_field_size=MAX_HEADER_BYTES,
             max_line_size=MAX_HEADER_BYTES,
@@ -58,15 +69,21 @@ class HttpWebClient:
         ) as session:
             try:
                 response = await _follow_redirects(session, url, timeout_s or REQUEST_TIMEOUT_S)
+            except BlockedHostError as error:
+                raise FetchBlockedError(str(error)) from error
+            except ClientConnectorCertificateError as error:
+                raise FetchCertificateError(str(error)) from error
             except (ClientError, TimeoutError, OSError, ValueError) as error:
                 raise FetchError(strip_credentials(str(error)) or type(error).__name__) from error
             try:
                 if response.status not in (200, 203):
-                    raise FetchStatusError(response.status)
+                    retry_after = response.headers.get("Retry-After")
+                    raise FetchStatusError(response.status, response.url.host or "", retry_after)
                 async with aclosing(_iter_chunks(response)) as chunks:
                     yield WebResponse(
                         url=str(response.url),
                         content_type=response.headers.get("Content-Type", ""),
+                        headers=response.headers,
                         chunks=chunks,
                         is_truncated=lambda: not response.content.at_eof(),
                     )

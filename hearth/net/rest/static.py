@@ -49,6 +49,7 @@ _CONTENT_TYPES = {
     ".webmanifest": "application/manifest+json",
     ".woff2": "font/woff2",
     ".wasm": "application/wasm",
+    ".bin": "application/octet-stream",
 }
 
 CSP = "; ".join(

@@ -28,6 +28,8 @@ TAGS = (
     Tag("Console", "The operator's web console.", "/console"),
     Tag("Emoji", "Custom emojis of guilds and applications.",
         "/guilds/*/emojis /applications/*/emojis"),
+    Tag("Feed", "RSS, Atom and JSON feeds that post into a channel.",
+        "/guilds/*/feeds /channels/*/feeds /webhooks/*/feed"),
     Tag("Gateway", "The URL and session limits of the WebSocket API.", "/gateway"),
     Tag("GIF", "GIF search and favorites.", "/gifs /users/@me/gifs /channels/*/gif-uploads"),
     Tag("Guild", "Guilds, their settings, widgets and discovery.", "/guilds /discoverable-guilds"),
@@ -55,10 +57,12 @@ TAGS = (
         "/users/@me/devices /users/@me/notification-preferences /users/@me/notification-decisions"
         " /users/@me/guilds/settings /users/@me/guilds/*/settings"),
     Tag("OAuth2", "Authorization, access tokens and OpenID Connect.", "/oauth2"),
-    Tag("Onboarding", "Onboarding, welcome screens, membership screening and join requests.",
+    Tag("Onboarding", "Onboarding, role menus, welcome screens, screening and join requests.",
         "/guilds/*/onboarding /guilds/*/onboarding-responses /guilds/*/welcome-screen"
+        " /guilds/*/greeting"
         " /guilds/*/new-member-welcome /guilds/*/member-verification /guilds/*/requests"
-        " /users/@me/join-requests"),
+        " /users/@me/join-requests /guilds/*/role-menus /channels/*/messages/*/role-menu"
+        " /guilds/*/auto-role"),
     Tag("Poll", "Votes and results.", "/channels/*/polls"),
     Tag("Read State", "Read positions and recent mentions.",
         "/read-states /guilds/*/ack /channels/*/pins/ack /channels/*/messages/ack"
@@ -84,7 +88,7 @@ TAGS = (
     Tag("User", "Profiles, settings, data exports and account deletion.", "/users"),
     Tag("Voice", "Voice states, regions and DM calls.",
         "/voice /guilds/*/voice-states /guilds/*/regions /channels/*/voice-status"
-        " /channels/*/call"),
+        " /channels/*/call /channels/*/temporary"),
     Tag("Webhook", "Webhooks and their messages.",
         "/webhooks /channels/*/webhooks /guilds/*/webhooks"),
 )  # fmt: skip

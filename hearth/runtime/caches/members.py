@@ -1,15 +1,19 @@
-"""The rendered members of one guild, so that a login does no work per member."""
+"""The rendered members of one guild, so that logins and searches do little work per member."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from itertools import count, islice
 
 import msgspec
 from msgspec import Raw, Struct
 
+from hearth.core.guilds.member_search import fold_names
+from hearth.core.guilds.member_table import scan_traits
 from hearth.core.guilds.members import Member, member_object
 from hearth.core.guilds.models import Snapshot
 from hearth.core.guilds.partial import find_bots
 from hearth.core.users.models import User
 from hearth.runtime.caches.users import UserCache
+from hearth.util.batches import YIELD_BATCH_SIZE
 
 _MAX_PRUNED_MEMBERS = 1000
 """Up to this many members take only a few milliseconds to render again."""
@@ -39,6 +43,14 @@ class MemberChunk(Struct, gc=False):
         return self.array
 
 
+class _NameChunk(Struct, frozen=True, gc=False):
+    """The folded names of consecutive members, with the objects they were made from."""
+
+    users: list[User | None]
+    nicks: list[str | None]
+    names: list[str]
+
+
 class _Derived(Struct, gc=False):
     """Results that hold for one snapshot. Any commit that changes a member replaces it."""
 
@@ -56,13 +68,14 @@ class MemberCache:
     differ are encoded again.
     """
 
-    __slots__ = ("_chunks", "_derived", "_get_user", "_json", "_users")
+    __slots__ = ("_chunks", "_derived", "_get_user", "_json", "_names", "_users")
 
     def __init__(self, users: UserCache, get_user: Callable[[int], User]) -> None:
         self._users = users
         self._get_user = get_user
         self._json: dict[int, _MemberJson] = {}
         self._chunks: dict[int, MemberChunk] = {}
+        self._names: dict[int, _NameChunk] = {}
         self._derived: _Derived | None = None
 
     def json(self, member: Member) -> Raw:
@@ -106,8 +119,27 @@ class MemberCache:
             validated.pop(index, None)
         return cached
 
+    def folded_names(self, snapshot: Snapshot) -> Iterator[Iterator[tuple[int, str]]]:
+        """Yield each member's ID and folded names, in chunks between which the caller may await."""
+        remaining = scan_traits(snapshot.members)
+        for index in count():
+            batch = dict(islice(remaining, YIELD_BATCH_SIZE))
+            if not batch:
+                return
+            users = [*map(self._users.loaded.get, batch)]
+            nicks = [traits.nick for traits in batch.values()]
+            cached = self._names.get(index)
+            if cached is None or cached.users != users or cached.nicks != nicks:
+                names = [
+                    fold_names(user.username, user.global_name, nick)
+                    for user, nick in zip(map(self._get_user, batch), nicks, strict=True)
+                ]
+                cached = self._names[index] = _NameChunk(users, nicks, names)
+            yield zip(batch, cached.names, strict=True)
+
     def prune(self) -> None:
         """Free everything that is cheap to rebuild."""
+        self._names.clear()
         derived, self._derived = self._derived, None
         if derived and derived.bots is not None:  # They are few, but finding them reads all users.
             self._derived = _Derived(derived.snapshot, derived.bots)

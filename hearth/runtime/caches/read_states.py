@@ -4,12 +4,15 @@ import asyncio
 import logging
 from collections.abc import AsyncGenerator, Awaitable, Callable, Collection, Iterable, Sequence
 from contextlib import asynccontextmanager
+from typing import TypeVar
 
 from hearth.core.outbox import StreamPosition
 from hearth.core.ports.errors import ConflictError, DatabaseUnavailableError, StorageError
 from hearth.core.users.models import ReadState
 from hearth.runtime.metadata import MetadataStore
 from hearth.util.tasks import BackgroundTasks
+
+T = TypeVar("T")
 
 logger = logging.getLogger(__name__)
 
@@ -105,10 +108,11 @@ class ReadStateBuffer:
             stored = {(state.user_id, state.channel_id): state for state in states}
             yield lambda key: self._pending.get(key) or stored.get(key)
 
-    async def flush_user(self, user_id: int) -> None:
-        """Write a user's read states, which a login is about to read."""
+    async def read_flushed(self, user_id: int, read: Callable[[], Awaitable[T]]) -> T:
+        """Return the result of a query that must see all of a user's read states."""
         if self.has_unwritten(user_id):
             await self.flush()
+        return await read()
 
     async def flush_mentions(self, aggregate_ids: Iterable[int]) -> None:
         """Have other leaders count these aggregates' mentions. One machine has no others."""

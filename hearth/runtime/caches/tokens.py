@@ -89,10 +89,8 @@ class TokenCache:
         caller = await self._metadata.token_owner(digest)
         if caller is None:
             return None
-        await self._users.load([caller.user_id])
-        user = self._users.get(caller.user_id)
-        if user is None:
-            return None
+        user = caller.user
+        self._users.add([user])
         return Principal(
             kind="bot" if user.bot else "user",
             user_id=user.id,
@@ -106,7 +104,7 @@ class TokenCache:
         stored = await self._metadata.token_owner(principal.token)
         if stored is None:
             return False
-        await self._users.refresh([stored.user_id])
+        await self._users.refresh([stored.user.id])
         has_content = stored.flags & CONTENT_INTENT_FLAGS != 0
         if principal.mfa > stored.mfa or (
             principal.kind == "bot" and principal.content > has_content

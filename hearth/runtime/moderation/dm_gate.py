@@ -1,9 +1,11 @@
 """Decides who may act in a DM, given blocks, privacy settings and shared guilds."""
 
+import asyncio
 from collections.abc import Iterable
 
 from hearth.core.errors import CANNOT_MESSAGE_USER, REACTION_BLOCKED, ApiError
 from hearth.core.guilds.channels import ChannelType
+from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.dms.access import DmContext, is_dm_allowed
 from hearth.core.permissions import P, resolve_permissions
 from hearth.core.users.events import FriendPresence
@@ -33,6 +35,7 @@ async def dm_error(scope: GuildScope, user_id: int, operation_name: str) -> ApiE
     if not is_pair or other_id is None or operation_name == "delete_channel":
         return None
     user, other = runtime.user(user_id), runtime.user(other_id)
+    await preload_dm_checks(runtime, user_id, other_id)
     unpins = operation_name in _UNPINS
     if not unpins and (other.is_deleted or await _blocks(runtime, user_id, other_id)):
         return await dm_denied_error(runtime, user, other)
@@ -44,7 +47,7 @@ async def dm_error(scope: GuildScope, user_id: int, operation_name: str) -> ApiE
         return ApiError(refusal)
     if operation_name == "request_call_state" and user_id in snapshot.voice_states:
         return None  # Only a block ends a call, so its participants can still mute themselves.
-    if scope.token_in_path or operation_name in _FOLLOW_UPS:
+    if scope.token_in_path or (operation_name in _FOLLOW_UPS and not _has_only_greetings(snapshot)):
         if await _is_restricted(runtime, user, other):
             return ApiError(refusal)
     elif not await can_send_dm(runtime, user, other, scope.aggregate.id):
@@ -52,6 +55,22 @@ async def dm_error(scope: GuildScope, user_id: int, operation_name: str) -> ApiE
     if not unpins and await _is_restricted(runtime, other, user):  # They could not answer.
         return ApiError(CANNOT_MESSAGE_USER, {"reason": "restricted by you"})
     return None
+
+
+async def preload_dm_checks(runtime: Runtime, user_id: int, other_id: int) -> None:
+    """Send a conversation's first queries together. The checks then read the caches."""
+    if runtime.relationships.is_cached(user_id, other_id):
+        return
+    await asyncio.gather(
+        runtime.relationships.get_type(user_id, other_id),
+        runtime.dm_privacy.restricted_guilds(user_id),
+        runtime.dm_privacy.restricted_guilds(other_id),
+    )
+
+
+def _has_only_greetings(dm: Snapshot | None) -> bool:
+    """Return whether nobody has chosen to write in a DM. It then gives neither user any access."""
+    return dm is not None and any(recipient.greeting_only for recipient in dm.recipients.values())
 
 
 async def _blocks(runtime: Runtime, user_id: int, other_id: int) -> bool:
@@ -78,9 +97,11 @@ async def can_send_dm(
 
     `channel_id` is their DM, if there is one.
     """
+    dm = False
     if channel_id is not None:
         await runtime.log.load_heads([channel_id])
-    dm = channel_id is not None and runtime.log.last_id(channel_id) is not None
+        if runtime.log.last_id(channel_id) is not None:
+            dm = not _has_only_greetings((await runtime.load_aggregate(channel_id)).snapshot)
     friend = (
         await runtime.relationships.get_type(recipient.id, sender.id) == RelationshipType.FRIEND
     )
@@ -112,8 +133,11 @@ async def _is_restricted(runtime: Runtime, sender: User, recipient: User) -> boo
 async def _has_shared_guild(runtime: Runtime, sender: User, recipient: User) -> bool:
     """Return whether a shared guild allows a DM. Bots and moderators are always reachable."""
     now = runtime.wall_ms()
-    guilds = await runtime.metadata.shared_guilds(sender.id, recipient.id, now)
-    for guild_id in (await load_user_settings(runtime, recipient.id)).restricted_guilds or ():
+    guilds, settings = await asyncio.gather(
+        runtime.metadata.shared_guilds(sender.id, recipient.id, now),
+        load_user_settings(runtime, recipient.id),
+    )
+    for guild_id in settings.restricted_guilds or ():
         guilds.pop(guild_id, None)
     if sender.bot:
         return await is_unsanctioned_in(runtime, sender.id, guilds)

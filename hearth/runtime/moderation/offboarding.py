@@ -59,9 +59,8 @@ async def offboard(
         result.store_only += canceled
         result.events.append(GuildUpdate())
 
-    channels = before.channels | {
-        entity.id: entity for entity in save if isinstance(entity, Channel)
-    }
+    channels = dict(before.channels)
+    channels |= {entity.id: entity for entity in save if isinstance(entity, Channel)}
     for channel in without_access(channels.values(), removed):
         if not any(isinstance(entity, Channel) and entity.id == channel.id for entity in delete):
             result.save.append(channel)

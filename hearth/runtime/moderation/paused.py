@@ -12,6 +12,8 @@ from hearth.core.users.models import Application
 from hearth.core.webhooks.models import Webhook
 from hearth.runtime.runtime import Runtime
 
+WEBHOOK_PAUSED_REASON = "webhook paused"
+
 
 async def is_paused(
     runtime: Runtime, snapshot: Snapshot, creator_id: int | None, needs: int, channel_id: int = 0

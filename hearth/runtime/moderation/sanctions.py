@@ -21,7 +21,7 @@ from hearth.core.guilds.members import Hold, Member
 from hearth.core.operations import Operation
 from hearth.core.permissions import P
 from hearth.runtime.moderation.dm_gate import dm_error
-from hearth.runtime.moderation.paused import is_webhook_paused
+from hearth.runtime.moderation.paused import WEBHOOK_PAUSED_REASON, is_webhook_paused
 from hearth.runtime.moderation.read_only import sanction_error
 from hearth.runtime.scopes import GuildScope
 
@@ -75,7 +75,7 @@ async def enforce_sanctions(scope: GuildScope, operation: Operation, body: Any =
     runtime, snapshot, caller, name = scope.runtime, scope.snapshot, scope.caller, operation.name
     if caller.kind == "webhook":
         if await is_webhook_paused(runtime, snapshot, snapshot.webhooks[caller.user_id]):
-            raise ApiError(MISSING_PERMISSIONS, {"reason": "webhook paused"})
+            raise ApiError(MISSING_PERMISSIONS, {"reason": WEBHOOK_PAUSED_REASON})
         return
     # Interaction tokens are signed, so disabling an account cannot revoke them.
     if scope.token_in_path and await runtime.sanctions.is_suspended(caller.user_id):

@@ -46,6 +46,10 @@ async def _is_exempt(runtime: Runtime, snapshot: Snapshot, member: Member) -> bo
     if roles and ONBOARDING_FEATURE in guild.features:
         # These roles are self-assignable.
         roles -= await runtime.sanctions.onboarding_roles(guild.id)
+    if guild.auto_role is not None:
+        roles.difference_update(guild.auto_role.used_role_ids)
+    for menu in snapshot.role_menus.values():
+        roles.difference_update(menu.role_ids)
     return bool(
         roles or resolve_permissions(snapshot, member, None, runtime.wall_ms()) & P.ADMINISTRATOR
     )

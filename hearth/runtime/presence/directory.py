@@ -3,7 +3,6 @@
 import secrets
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from itertools import takewhile
-from sys import intern
 
 from msgspec.structs import replace
 
@@ -193,7 +192,7 @@ class PresenceDirectory:
         records[session.session_id] = PresenceRecord(
             session.session_id,
             claim,
-            intern(session.client),
+            session.client,
             None if put == DEFAULT_PUT else put,
             self._runtime.user(user_id).bot,
             disconnected_ms,
@@ -234,9 +233,7 @@ class PresenceDirectory:
             self.report(session, guild_ids, confirms=confirms)
             return
         put, now_ms = None if put == DEFAULT_PUT else put, self._runtime.wall_ms()
-        record = PresenceRecord(
-            session.session_id, now_ms, intern(session.client), put, confirms=confirms
-        )
+        record = PresenceRecord(session.session_id, now_ms, session.client, put, confirms=confirms)
         row = Row(user_id, self.origin, (user_id, *guild_ids), 0, (record,), quiet=True)
         self.table.add_user(row)
         self._runtime.activity.visitors.add(user_id)

@@ -1,5 +1,6 @@
 """Per-process state for voice."""
 
+import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 
 from hearth.core.voice.departures import DepartureLog
@@ -21,11 +22,14 @@ class VoiceServices:
         """Return the state of each media process."""
         self.nodes: VoiceNodeRegistry | None = None
         """The cluster's voice nodes. Leader only."""
+        self.region = ""
+        """The region of this process's clients. Only a cluster's workers have one."""
         self.has_bus: Callable[[], bool] = lambda: True
         """Return whether this leader can send voice tokens to clients."""
         self.remote_statuses = RemoteStatusCache()
         """The call statuses of users that this process leads."""
         self.departures = DepartureLog()
+        self.temporary_channel_saved = asyncio.Event()
 
     def end_unadopted(self, aggregate_id: int, matches: Callable[[VoiceState], bool]) -> None:
         """End matching voice states of the previous leader that have yet to arrive here."""

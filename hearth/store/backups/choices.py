@@ -156,6 +156,7 @@ CONSEQUENCES = (
     Consequence("channels with their old permissions", "channels", "changed", columns="overwrites"),
     Consequence("commands with their old permissions", "command_permissions", "added changed"),
     Consequence("AutoMod rules that are lost or reverted", "automod_rules", "added changed"),
+    Consequence("role menus that are lost or reverted", "role_menus", "added removed changed"),
     Consequence("communities with their old owner", "guilds", "changed", columns="owner_id"),
     Consequence("deleted communities that are back", "guilds", "removed"),
     Consequence(

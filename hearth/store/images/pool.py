@@ -32,6 +32,7 @@ from hearth.core.messages.files.media_headers import HEAD_BYTES, MediaInfo, may_
 from hearth.core.messages.files.strip_metadata import file_type
 from hearth.core.messages.previews.open_graph import PageMetadata
 from hearth.core.ports.errors import StorageError
+from hearth.core.webhooks.feeds.models import FeedDocument
 from hearth.store.free_space import NO_SPACE_ERRNOS, disk_full_error, free_bytes
 from hearth.util import child_process
 from hearth.util.child_process import Process
@@ -328,6 +329,22 @@ class ImagePool:
             raise InvalidImageError("The disk has no room for the page.") from error
         finally:
             await asyncio.to_thread(file.unlink, missing_ok=True)
+
+    async def parse_feed(
+        self, data: bytes, content_type: str, url: str, private_url: str
+    ) -> FeedDocument:
+        async with self._temp_file() as original, self._temp_file() as result:
+            await asyncio.to_thread(self._append, original, data)
+            await self._convert(
+                "feed",
+                original,
+                result,
+                content_type=content_type,
+                url=url,
+                private_url=private_url,
+            )
+            encoded = await asyncio.to_thread(result.read_bytes)
+        return msgspec.msgpack.decode(encoded, type=FeedDocument)
 
     async def close(self) -> None:
         if self._idle_timer is not None:

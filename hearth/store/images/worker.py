@@ -1,4 +1,4 @@
-"""The subprocess that decodes images, audio, video and web pages. It speaks JSON lines.
+"""The subprocess that decodes images, audio, video, web pages and feeds. It speaks JSON lines.
 
 Decoders can crash or hang on malicious files, so this process runs with memory, time and output
 limits, and knows only the files it is given. If it dies, the file is treated as invalid.
@@ -53,7 +53,7 @@ MAX_OUTPUT_BYTES = 256 << 20
 """Limits for one request. The size of the file is added to both."""
 
 MAX_CPU_S = 20
-"""CPU time for one image."""
+"""CPU time for one image or feed."""
 
 MAX_MEASURE_CPU_S = 5
 """CPU time for one audio file, video or web page."""
@@ -141,6 +141,8 @@ def handle_request(request: dict[str, Any]) -> dict[str, Any]:
                 return _clean(request["file"], request["into"])
             case "page":
                 return _parse_page(request)
+            case "feed":
+                return _parse_feed(request)
             case "measure":
                 return _measure(request["file"])
             case "icon":
@@ -306,6 +308,16 @@ def _parse_page(request: dict[str, Any]) -> dict[str, Any]:
     with open(request["file"], "rb") as source:
         page = parse_page(source.read(), request["content_type"], request["url"])
     return msgspec.to_builtins(page)
+
+
+def _parse_feed(request: dict[str, Any]) -> dict[str, Any]:
+    """Write a parsed feed to a file, because it can be too long for a line."""
+    from hearth.store.images.feeds import parse_feed  # imported on first use
+
+    data = Path(request["file"]).read_bytes()
+    document = parse_feed(data, request["content_type"], request["url"], request["private_url"])
+    Path(request["into"]).write_bytes(msgspec.msgpack.encode(document))
+    return {}
 
 
 def _render_banner(request: dict[str, Any]) -> dict[str, Any]:

@@ -96,6 +96,9 @@ class LogReader:
     async def open_aggregate(self, aggregate_id: int, channel_ids: Iterable[int] = ()) -> None:
         """Do nothing: this log has all channels."""
 
+    def open_new_dm(self, channel_id: int) -> None:
+        """Do nothing: this log has all channels."""
+
     def close_aggregate(self, aggregate_id: int) -> None:
         """Do nothing: this log has all channels."""
 
@@ -199,6 +202,9 @@ class LogReader:
     def last_pin_ms(self, channel_id: int) -> int | None:
         pins = self.pins_nowait(channel_id)
         return pins[0][0] if pins else None
+
+    def may_have_nonce(self, key: bytes, above_id: int) -> bool:
+        return True  # `find_nonce` is just as fast.
 
     def find_nonce(self, key: bytes, wall_ms: int) -> int | None:
         return self._tables.find_nonce(key, wall_ms)

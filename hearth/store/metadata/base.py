@@ -6,7 +6,7 @@ from msgspec import Struct
 
 from hearth.core.cluster.partitions import PARTITIONS, PartitionFilter
 from hearth.store.metadata.tables import Table
-from hearth.store.sql.database import Database, SqlConnection, Value
+from hearth.store.sql.database import Database, Value
 
 Row = TypeVar("Row", bound=Struct)
 
@@ -45,25 +45,22 @@ class BaseQueries:
 
     async def _one(self, table: Table[Row], where: str, *parameters: Value) -> Row | None:
         """Return the row of `table` that matches `where`."""
-        return await self._database.read(lambda c: table.one(c, where, parameters))
+        return await self._database.query(lambda c: table.request_one(c, where, parameters))
 
     async def _few(self, table: Table[Row], rest: str, *parameters: Value) -> list[Row]:
         """Return a small result set; see `Table.few`."""
-        return await self._database.read(lambda c: table.few(c, rest, parameters))
+        return await self._database.query(lambda c: table.request_few(c, rest, parameters))
 
     async def _many(self, table: Table[Row], rest: str, *parameters: Value) -> list[Row]:
         """Return a large result set; see `Table.many`."""
-        return await self._database.read(lambda c: table.many(c, rest, parameters))
+        return await self._database.query(lambda c: table.request_many(c, rest, parameters))
 
     async def _ids(self, column: str, source: str, *parameters: Value) -> list[int]:
         """Return the IDs in `column` of `source`, which begins with FROM."""
-
-        def read(connection: SqlConnection) -> list[int]:
-            return [row[0] for row in connection.bulk([column], source, parameters)]
-
-        return await self._database.read(read)
+        rows = await self._database.query(lambda c: c.request_bulk([column], source, parameters))
+        return [row[0] for row in rows]
 
     async def _value(self, statement: str, *parameters: Value) -> int | None:
         """Return the only value of a statement's first row, or None if there is no row."""
-        row = await self._database.read(lambda c: c.one(statement, parameters))
+        row = await self._database.query(lambda c: c.request_one(statement, parameters))
         return None if row is None else row[0]

@@ -88,7 +88,7 @@ from hearth.store.metadata.queries.threads import THREAD_COUNTS, THREAD_MEMBERS
 from hearth.store.metadata.queries.undo import UNDO_TABLES
 from hearth.store.metadata.queries.users import USERS
 from hearth.store.metadata.queries.voice_remotes import VOICE_REMOTES
-from hearth.store.metadata.queries.webhooks import CROSSPOSTS, WEBHOOK_USES, WEBHOOKS
+from hearth.store.metadata.queries.webhooks import CROSSPOSTS, FEEDS, WEBHOOK_USES, WEBHOOKS
 from hearth.store.metadata.queries.welcome import WELCOME_TABLES
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import SqlConnection
@@ -133,6 +133,7 @@ TABLES: tuple[Table[Any], ...] = (
     OPEN_POLLS,
     WEBHOOKS,
     WEBHOOK_USES,
+    FEEDS,
     CROSSPOSTS,
     BANS,
     BAN_SWEEPS,

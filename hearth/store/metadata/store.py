@@ -11,6 +11,7 @@ from pathlib import Path
 from msgspec import Struct
 
 from hearth.core.guilds.models import Snapshot
+from hearth.core.ports.errors import ConflictError
 from hearth.core.ports.preconditions import Insert, KeepOperator, Precondition, StorageQuota
 from hearth.store.metadata import check, schema
 from hearth.store.metadata.damage import check_in_child
@@ -39,6 +40,7 @@ from hearth.store.metadata.queries.guilds import GuildQueries
 from hearth.store.metadata.queries.imports import ImportQueries
 from hearth.store.metadata.queries.interactions import InteractionQueries
 from hearth.store.metadata.queries.invites import InviteQueries
+from hearth.store.metadata.queries.joins import JoinQueries
 from hearth.store.metadata.queries.login_methods import LoginMethodQueries
 from hearth.store.metadata.queries.member_records import MemberRecordQueries
 from hearth.store.metadata.queries.members import MemberQueries, UserLookup
@@ -89,8 +91,12 @@ def _load_snapshots(
     found: dict[_SnapshotKey, Snapshot] = {}
     for options in {key[1:] for key in keys}:
         ids = [key[0] for key in keys if key[1:] == options]
-        snapshots = guilds.load_guild_snapshots(connection, ids, *options)
-        snapshots |= dms.load_dm_snapshots(connection, {*ids} - snapshots.keys())
+        # An ID doesn't show its kind, and asking for both saves a round trip.
+        get_guilds = guilds.request_guild_snapshots(connection, ids, *options)
+        get_dms = dms.request_dm_snapshots(connection, ids)
+        snapshots = get_guilds()
+        if len(snapshots) < len(ids):
+            snapshots |= get_dms()
         found |= {(id, *options): snapshot for id, snapshot in snapshots.items()}
     return found
 
@@ -128,6 +134,7 @@ class SqlMetadataStore(
     BridgeQueries,
     InteractionQueries,
     InviteQueries,
+    JoinQueries,
     EmailQueries,
     MemberQueries,
     NotificationQueries,
@@ -244,12 +251,19 @@ class SqlMetadataStore(
         # Consumers lag, so a user may have read further meanwhile.
         saves = [(MONOTONIC_READ_STATES if t is READ_STATES else t, rows) for t, rows in saves]
 
-        def step(connection: SqlConnection) -> bool:
-            if advanced := consumers.advance(connection, cursors):
-                schema.write(connection, saves, deletes)
-            return advanced
+        def step(connection: SqlConnection) -> None:
+            consumers.advance_or_fail(connection, cursors)
+            schema.write(connection, saves, deletes)
 
-        return await self._database.write(step)
+        if any(n <= 0 for n in cursors.values()):
+            return False
+        try:
+            await self._database.write(step)
+        except ConflictError:
+            if consumers.has_reached(await self.cursors([*cursors]), cursors):
+                return False
+            raise
+        return True
 
     async def load_snapshot(
         self, aggregate_id: int, get_cached: UserLookup | None = None, *, with_members: bool = True

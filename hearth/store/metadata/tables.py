@@ -1,7 +1,7 @@
 """Conversion between Structs and rows of SQL tables, derived from the fields of each Struct."""
 
 from collections import defaultdict
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from functools import cache, cached_property
 from itertools import chain
 from types import CodeType, UnionType
@@ -10,7 +10,7 @@ from typing import Any, Generic, TypeVar, Union, get_args, get_origin, get_type_
 import msgspec
 from msgspec import Struct
 
-from hearth.store.sql.database import SqlConnection, Value
+from hearth.store.sql.database import Deferred, SqlConnection, Value
 
 Stored = TypeVar("Stored", bound=Struct)
 
@@ -164,33 +164,57 @@ class Table(Generic[Stored]):
         self, connection: SqlConnection, where: str, parameters: Sequence[Value] = ()
     ) -> Stored | None:
         """Return the row that matches `where`."""
-        row = connection.one(f"{self._select} WHERE {where}", parameters)
-        return None if row is None else self.from_row(row)
+        return self.request_one(connection, where, parameters)()
 
     def few(
         self, connection: SqlConnection, rest: str, parameters: Sequence[Value] = ()
     ) -> list[Stored]:
         """Return a small result set. `rest` is the SQL after the table name."""
-        return [self.from_row(row) for row in connection.all(f"{self._select} {rest}", parameters)]
+        return self.request_few(connection, rest, parameters)()
 
     def many(
         self, connection: SqlConnection, rest: str, parameters: Sequence[Value] = ()
     ) -> list[Stored]:
         """Return a large result set. The table must not have binary columns."""
-        rows = connection.bulk(self.columns, f"FROM {self.name} {rest}", parameters)
-        return [*map(self.from_row, rows)]
+        return self.request_many(connection, rest, parameters)()
 
     def group_by(
         self, connection: SqlConnection, column: str, ids: Collection[int], rest: str = ""
     ) -> defaultdict[int, list[Stored]]:
         """Return the rows for each of `ids` in `column`. `rest` follows this condition."""
-        groups = defaultdict[int, list[Stored]](list)
-        if ids:
-            condition, parameter = connection.in_condition(column, ids)
-            read = self.few if bytes in self._column_types else self.many
-            for row in read(connection, f"WHERE {condition} {rest}", (parameter,)):
-                groups[getattr(row, column)].append(row)
-        return groups
+        return self.request_groups(connection, column, ids, rest)()
+
+    def request_one(
+        self, connection: SqlConnection, where: str, parameters: Sequence[Value] = ()
+    ) -> Deferred[Stored | None]:
+        """Like `one`, but see `Deferred`."""
+        fetch = connection.request_one(f"{self._select} WHERE {where}", parameters)
+        return lambda: None if (row := fetch()) is None else self.from_row(row)
+
+    def request_few(
+        self, connection: SqlConnection, rest: str, parameters: Sequence[Value] = ()
+    ) -> Deferred[list[Stored]]:
+        """Like `few`, but see `Deferred`."""
+        rows = connection.request_all(f"{self._select} {rest}", parameters)
+        return lambda: [*map(self.from_row, rows())]
+
+    def request_many(
+        self, connection: SqlConnection, rest: str, parameters: Sequence[Value] = ()
+    ) -> Deferred[list[Stored]]:
+        """Like `many`, but see `Deferred`."""
+        rows = connection.request_bulk(self.columns, f"FROM {self.name} {rest}", parameters)
+        return lambda: [*map(self.from_row, rows())]
+
+    def request_groups(
+        self, connection: SqlConnection, column: str, ids: Collection[int], rest: str = ""
+    ) -> Deferred[defaultdict[int, list[Stored]]]:
+        """Like `group_by`, but see `Deferred`."""
+        if not ids:
+            return lambda: defaultdict(list)
+        condition, parameter = connection.in_condition(column, ids)
+        request = self.request_few if bytes in self._column_types else self.request_many
+        rows = request(connection, f"WHERE {condition} {rest}", (parameter,))
+        return lambda: group_rows(rows(), column)
 
     def _upsert(self, placeholders: Mapping[type, str], size: int) -> str:
         """Return the upsert for `size` rows. `placeholders` has one entry per column type."""
@@ -209,6 +233,14 @@ class Table(Generic[Stored]):
             f" ON CONFLICT ({', '.join(self.key)})"
             f" DO {f'UPDATE SET {sets}{self._update_condition}' if sets else 'NOTHING'}"
         )
+
+
+def group_rows(rows: Iterable[Stored], column: str) -> defaultdict[int, list[Stored]]:
+    """Return rows by their value in `column`, in their order."""
+    groups = defaultdict[int, list[Stored]](list)
+    for row in rows:
+        groups[getattr(row, column)].append(row)
+    return groups
 
 
 @cache

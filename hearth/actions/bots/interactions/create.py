@@ -19,6 +19,11 @@ from hearth.actions.bots.interactions.payloads import (
     resolved_object,
     serialize_message_for_bot,
 )
+from hearth.actions.bots.interactions.role_buttons import (
+    is_role_button,
+    press_role_button,
+    sets_role,
+)
 from hearth.actions.bots.interactions.timeouts import add_pending
 from hearth.actions.messages.archive import writes_in_public
 from hearth.actions.messages.components import select_choices
@@ -113,6 +118,8 @@ class _ValidatedInteraction(Struct, kw_only=True):
 
 
 def _is_submission(params: Params, body: object) -> bool:
+    if isinstance(body, ComponentRequest) and sets_role(body):
+        return False
     return not isinstance(body, AutocompleteRequest)
 
 
@@ -141,6 +148,9 @@ async def start_interaction(scope: MessageScope, body: AnyInteractionRequest) ->
     """Validate an interaction in its channel's aggregate, and send it to the bot."""
     runtime = scope.runtime
     require_unlocked(scope)
+    if isinstance(body, ComponentRequest) and await is_role_button(scope, body):
+        await press_role_button(scope, body)
+        return
     application = await _get_available_application(scope, body.application_id)
     match body:
         case ComponentRequest():

@@ -327,6 +327,8 @@ def _location_problems(scope: GuildScope, event: ScheduledEvent) -> Iterable[For
         yield ("channel_id",), "CHANNEL_INVALID", "Channel does not exist."
     elif scope.snapshot.channels[event.channel_id].type != _CHANNEL_TYPES[event.entity_type]:
         yield ("channel_id",), "CHANNEL_INVALID_TYPE", "The channel has the wrong type."
+    elif scope.snapshot.channels[event.channel_id].temporary:
+        yield ("channel_id",), "CHANNEL_INVALID_TYPE", "Choose a channel that isn't a voice room."
 
 
 def _channel_scope(scope: GuildScope, event: ScheduledEvent) -> ChannelScope:

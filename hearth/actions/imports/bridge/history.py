@@ -99,6 +99,6 @@ class History:
         )
         return replace(
             snapshot,
-            channels=snapshot.channels | {channel.id: channel},
+            channels={**snapshot.channels, channel.id: channel},
             roles=snapshot.roles | {role.id: replace(role, permissions=int(bits or 0))},
         )

@@ -109,7 +109,7 @@ async def update_guild_emoji(scope: GuildScope, emoji_id: int, body: EmojiPatch)
     before = EMOJIS.get_editable(scope, emoji_id)
     after = replace(before, **body.values())
     if after != before:
-        _check_roles(scope, after)
+        _check_roles(scope, after, kept=before.roles)
         await EMOJIS.commit(scope, before, after)
     return (await _render_emojis(scope, after))[0]
 
@@ -120,8 +120,10 @@ async def delete_guild_emoji(scope: GuildScope, emoji_id: int) -> None:
     await EMOJIS.commit(scope, EMOJIS.get_editable(scope, emoji_id), None)
 
 
-def _check_roles(scope: GuildScope, emoji: Emoji) -> None:
-    unknown = [role_id for role_id in emoji.roles if role_id not in scope.snapshot.roles]
+def _check_roles(scope: GuildScope, emoji: Emoji, kept: tuple[int, ...] = ()) -> None:
+    """Reject unknown roles. An emoji keeps a deleted one, or it would become open to everyone."""
+    known = {*scope.snapshot.roles, *kept}
+    unknown = [role_id for role_id in emoji.roles if role_id not in known]
     if unknown:
         raise invalid_form((("roles",), "ROLE_UNKNOWN", f"Unknown role {unknown[0]}."))
 

@@ -6,7 +6,7 @@ import logging
 from msgspec.structs import replace
 
 from hearth.actions.messages.consumers.unread import catch_up
-from hearth.actions.users.read_states import count_mentions
+from hearth.actions.users.mention_counts import count_mentions
 from hearth.core.errors import ApiError
 from hearth.core.notifications.push.ports import Notification
 from hearth.core.ports.errors import StorageError

@@ -6,7 +6,7 @@ import msgspec
 
 from hearth.actions.guilds.invites import (
     InviteeScope,
-    join_with_new_account,
+    join_with_invite,
     validate_registration_invite,
 )
 from hearth.actions.users.auth.one_time_links import require_one_time_link
@@ -259,7 +259,7 @@ async def register_member(scope: InviteeScope, code: str, body: NewAccountRows) 
     assert isinstance(user, User)
     runtime.users.add([user])
     try:
-        await join_with_new_account(scope, code, rows.save, rows.delete)
+        await join_with_invite(scope, code, rows.save, rows.delete)
     except ConflictError as error:
         raise await _conflict_error(runtime, user, rows.delete) from error
 

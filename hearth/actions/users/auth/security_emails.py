@@ -16,6 +16,11 @@ from hearth.actions.users.email_queue import (
 from hearth.core.encryption import keyed_hash
 from hearth.core.notifications.email.models import KnownDevice
 from hearth.core.notifications.email.templates import truncate_line
+from hearth.core.notifications.models import (
+    PREFERENCES_SETTING_KIND,
+    find_time_zone,
+    parse_preferences,
+)
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
 from hearth.core.outbox import SealedBody
 from hearth.core.users.models import User
@@ -105,7 +110,12 @@ async def check_login_device(scope: SystemUserScope, user_id: int, body: SealedB
     device = client or system or texts.unknown_device
     if client and system:
         device = texts.device.format(client=client, system=system)
-    date = datetime.fromtimestamp(login.at_ms // 1000, UTC).strftime(texts.date)
+    preferences = parse_preferences(
+        await runtime.metadata.setting(user.id, PREFERENCES_SETTING_KIND)
+    )
+    zone = find_time_zone(preferences.time_zone) or UTC
+    moment = datetime.fromtimestamp(login.at_ms // 1000, zone)
+    date = moment.strftime(f"{texts.notifications.day}, {texts.notifications.time}")
     form = texts.login_facts_address if address else texts.login_facts
     facts = truncate_line(form.format(device=device, address=address, date=date), 200)
     url = f"{runtime.settings.origin}/settings/sessions"

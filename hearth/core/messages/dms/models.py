@@ -24,6 +24,8 @@ class Recipient(Struct, frozen=True, gc=False, kw_only=True):
     user_id: int
     joined_at_ms: int
     open: bool = False
+    greeting_only: bool = False
+    """True while the DM has nothing but automatic greetings to this user."""
 
 
 class DmChannel(Struct, frozen=True, gc=False):

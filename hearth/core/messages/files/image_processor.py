@@ -11,6 +11,7 @@ from hearth.core.messages.files.image_conversion import Crop
 from hearth.core.messages.files.images import OutputImageType
 from hearth.core.messages.files.media_headers import MediaInfo
 from hearth.core.messages.previews.open_graph import PageMetadata
+from hearth.core.webhooks.feeds.models import FeedDocument
 
 MAX_PIXELS = 64_000_000
 """Maximum pixels per image that is decoded. All frames of an animation may have 8 times more."""
@@ -133,6 +134,16 @@ class MediaProcessor(Protocol):
         """Run `open_graph.parse_page` in a subprocess.
 
         Raises `InvalidImageError` if the page needs too much memory, time or disk space.
+        """
+        ...
+
+    async def parse_feed(
+        self, data: bytes, content_type: str, url: str, private_url: str
+    ) -> FeedDocument:
+        """Parse a feed, or find the feed of a web page, in a subprocess.
+
+        `url` is the response's. `private_url` is the request's if it may have a secret, or empty.
+        Raises `InvalidImageError` if it needs too much memory or time, and `StorageError`.
         """
         ...
 

@@ -1,6 +1,6 @@
 """The interface for fetching external pages and images."""
 
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import AbstractAsyncContextManager
 from typing import Protocol
 
@@ -11,12 +11,22 @@ class FetchError(Exception):
     """The URL returned no usable response."""
 
 
+class FetchBlockedError(FetchError):
+    """The outbound policy forbids the URL, or one that it redirects to."""
+
+
+class FetchCertificateError(FetchError):
+    """The server's TLS certificate is invalid."""
+
+
 class FetchStatusError(FetchError):
     """The server responded with a status other than 200."""
 
-    def __init__(self, status: int) -> None:
+    def __init__(self, status: int, host: str, retry_after: str | None) -> None:
         super().__init__(f"The server responded with status {status}.")
         self.status = status
+        self.host = host
+        self.retry_after = retry_after
 
 
 class WebResponse(Struct, gc=False, kw_only=True):
@@ -27,6 +37,7 @@ class WebResponse(Struct, gc=False, kw_only=True):
 
     url: str
     content_type: str
+    headers: Mapping[str, str]
     chunks: AsyncIterator[bytes]
     is_truncated: Callable[[], bool]
     """Tells, after the last chunk, whether the content ended early."""
@@ -36,7 +47,7 @@ class WebFetcher(Protocol):
     """Fetches user-supplied URLs, and never connects to internal hosts."""
 
     def get(
-        self, url: str, timeout_s: float | None = None
+        self, url: str, timeout_s: float | None = None, headers: Mapping[str, str] | None = None
     ) -> AbstractAsyncContextManager[WebResponse]:
-        """Fetch a URL. Raises `FetchError`."""
+        """Fetch a URL. `headers` replace the default ones of the same name. Raises `FetchError`."""
         ...

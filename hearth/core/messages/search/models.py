@@ -87,13 +87,15 @@ class GlobalSearchQuery(SearchQuery, kw_only=True):
     """Search parameters for all guilds and DMs, or for one guild or some channels.
 
     Age-restricted channels are searched only in the guilds in `nsfw_guild_id`. `cursor` is the
-    `next_cursor` of the previous page.
+    `next_cursor` of the previous page. With `match_title_part`, the words can be any part of a
+    title, and short titles come first.
     """
 
     guild_id: Snowflake | None = None
     channel_id: Annotated[list[Snowflake], Meta(max_length=500)] | None = None
     nsfw_guild_id: Annotated[list[Snowflake], Meta(max_length=500)] | None = None
     cursor: Annotated[str, Meta(max_length=32)] | None = None
+    match_title_part: bool = False
 
     @property
     def position(self) -> tuple[int, int] | None:

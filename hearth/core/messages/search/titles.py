@@ -15,6 +15,7 @@ class TitleCriteria(Struct, frozen=True):
     thread_ids: Sequence[int]
     content: str
     messages: SearchCriteria
+    match_part: bool = False
 
     def substrings(self) -> list[str]:
         """Return what every matching name contains. The "e" of "ue" may stand for an umlaut."""
@@ -30,6 +31,8 @@ class TitleCriteria(Struct, frozen=True):
             or any(tag not in group for group in criteria.any_of)
         ):
             return False
+        if self.match_part:
+            return True  # The title contains the substrings.
         words = f" {' '.join(index_terms(title))} "
         return all(_spell(phrase) in words for phrase in criteria.phrases)
 

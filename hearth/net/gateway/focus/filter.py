@@ -19,6 +19,7 @@ from itertools import filterfalse
 
 import msgspec
 
+from hearth.core.empty import EMPTY
 from hearth.core.events.base import Event
 from hearth.core.guilds.channels import ChannelType
 from hearth.core.guilds.models import Snapshot
@@ -137,8 +138,7 @@ class FocusFilter:
         focus = self.sessions[session]
         focus.guilds[guild_id] = wanted
         self._replace_guild(session, guild_id, None, wanted)
-        if not focus.needs_messages(guild_id):
-            self.guilds[guild_id].background.add(session)
+        self.guilds[guild_id].set_foreground(session, is_foreground=focus.needs_messages(guild_id))
         if marks is None:
             self._add_all_heads(session, guild_id)
         elif channel_ids := [channel_id for channel_id, i in marks.items() if i == guild_id]:
@@ -176,10 +176,8 @@ class FocusFilter:
             if before != after:
                 self._replace_guild(session, guild_id, before, after)
         for guild_id in guilds:
-            if focus.needs_messages(guild_id):
-                self.guilds[guild_id].background.discard(session)
-            else:
-                self.guilds[guild_id].background.add(session)
+            index = self.guilds[guild_id]
+            index.set_foreground(session, is_foreground=focus.needs_messages(guild_id))
         if old.keywords != focus.keywords:
             self._keywords.replace(session, focus.keywords)
         if not focus.notify_interval_s and session in self._paused:
@@ -204,7 +202,7 @@ class FocusFilter:
                 index.note_read(channel_id, session.user_id, 0)
         if after is None:
             del index.sessions[session]
-            index.background.discard(session)
+            index.set_foreground(session, is_foreground=False)
             cohort.unfocused = None
             if not index.sessions:
                 del self.guilds[guild_id]
@@ -215,7 +213,7 @@ class FocusFilter:
 
     def _channel_ids(self, guild_id: int) -> KeysView[int]:
         aggregate = self._runtime.aggregates.get(guild_id)
-        channels = aggregate.snapshot.channels if aggregate and aggregate.snapshot else {}
+        channels = aggregate.snapshot.channels if aggregate and aggregate.snapshot else EMPTY
         return channels.keys()
 
     def _add_all_heads(self, session: Session, guild_id: int) -> None:
@@ -288,7 +286,7 @@ class FocusFilter:
     def is_in_background(self, guild: GuildSessions) -> bool:
         """Return whether all of a guild's sessions can do with mentions and unread marks."""
         index = self.guilds.get(guild.guild_id)
-        if index is None or len(index.background) < len(index.sessions):
+        if index is None or index.foreground:
             return False
         return len(index.sessions) == sum(len(each.sessions) for each in guild.cohorts.values())
 
@@ -309,7 +307,7 @@ class FocusFilter:
         index, snapshot = self.guilds[guild.guild_id], aggregate.snapshot
         threads = {i: thread for i in channels if (thread := snapshot.thread(i))}
         followers = (user_id for thread in threads.values() for user_id in thread.members)
-        if not index.background.isdisjoint(self._sessions_of((*user_ids, *followers))):
+        if not index.sessions.keys().isdisjoint(self._sessions_of((*user_ids, *followers))):
             return False
         if role_ids and any(not role_ids.isdisjoint(c.roles) for c in guild.cohorts.values()):
             return False

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Iterator
 
+from hearth.core.empty import EMPTY
 from hearth.core.users.subscriptions import GuildFocus
 from hearth.net.gateway.session import Session
 
@@ -13,6 +14,8 @@ NOBODY = frozenset[Session]()
 
 class SessionsByChannel(dict[int, set[Session]]):
     """A multimap without empty entries."""
+
+    __slots__ = ()
 
     def add(self, channel_ids: Iterable[int], session: Session) -> None:
         for channel_id in channel_ids:
@@ -28,21 +31,41 @@ class SessionsByChannel(dict[int, set[Session]]):
 class FocusIndex:
     """Finds a channel's viewers, its listeners, and the sessions that may think it is read."""
 
+    __slots__ = (
+        "_changed_at",
+        "_exceptions",
+        "_listeners",
+        "_read_since",
+        "_serial",
+        "_told",
+        "_tracked_since",
+        "foreground",
+        "sessions",
+        "viewers",
+    )
+
     def __init__(self, now: float) -> None:
         self.sessions: dict[Session, int] = {}
         """Each session's serial number, in ascending order."""
-        self.background: set[Session] = set()
-        """The sessions that view nothing here, and notify only of mentions."""
+        self.foreground: dict[Session, None] = EMPTY
+        """The sessions that view a channel here, or notify of more than mentions."""
         self.viewers = SessionsByChannel()
         self._listeners: set[Session] = set()
         self._exceptions = SessionsByChannel()
         self._serial = 0
-        self._told: dict[int, int] = {}
+        self._told: dict[int, int] = EMPTY
         """By channel: sessions up to this serial number were told that it is unread."""
-        self._read_since: dict[int, dict[int, int]] = {}
+        self._read_since: dict[int, dict[int, int]] = EMPTY
         """By channel: the users who have read it since, and up to which message."""
-        self._changed_at: dict[int, float] = {}
+        self._changed_at: dict[int, float] = EMPTY
         self._tracked_since = now
+
+    def set_foreground(self, session: Session, *, is_foreground: bool) -> None:
+        if is_foreground:
+            self.foreground = self.foreground or {}
+            self.foreground[session] = None
+        else:
+            self.foreground.pop(session, None)
 
     # Notifications for all messages
 
@@ -73,10 +96,12 @@ class FocusIndex:
         self._read_since.pop(channel_id, None)
 
     def note_read(self, channel_id: int, user_id: int, message_id: int) -> None:
+        self._read_since = self._read_since or {}
         self._read_since.setdefault(channel_id, {})[user_id] = message_id
 
     def take_untold(self, channel_id: int) -> Iterator[Session]:
         """Yield the sessions that were added or reset since the last call for this channel."""
+        self._told = self._told or {}
         told, self._told[channel_id] = self._told.get(channel_id, 0), self._serial
         for session, serial in reversed(self.sessions.items()):
             if serial <= told:
@@ -97,6 +122,7 @@ class FocusIndex:
     # Cache validation
 
     def note_change(self, channel_id: int, now: float) -> None:
+        self._changed_at = self._changed_at or {}
         self._changed_at.pop(channel_id, None)
         self._changed_at[channel_id] = now
         if len(self._changed_at) > MAX_TRACKED_CHANNELS:

@@ -4,9 +4,10 @@ from collections.abc import Sequence
 
 from msgspec import Struct
 
+from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.guilds.channels import Channel
 from hearth.core.messages.log import PURGE_MARKER
-from hearth.store.metadata.base import BaseQueries, is_live_sql
+from hearth.store.metadata.base import BaseQueries, in_partitions, is_live_sql
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import SqlConnection
 
@@ -68,6 +69,14 @@ class ChannelQueries(BaseQueries):
             source = "FROM channels WHERE guild_id = ? OR (guild_id IS NULL AND id = ?) ORDER BY id"
             return await self._ids("id", source, aggregate_id, aggregate_id)
         return await self._ids("id", "FROM channels ORDER BY id")
+
+    async def guilds_with_temporary_channels(self, partitions: PartitionFilter = None) -> list[int]:
+        """Return the guilds that have temporary channels, ascending."""
+        source = (
+            f"FROM channels WHERE temporary IS NOT NULL AND NOT {IS_DELETED}"
+            f" AND {in_partitions('guild_id', partitions)} GROUP BY guild_id ORDER BY guild_id"
+        )
+        return await self._ids("guild_id", source)
 
     async def aggregate_id_of(self, channel_id: int) -> int | None:
         """Return a channel's aggregate ID: the guild's ID, or the channel's own for a DM."""

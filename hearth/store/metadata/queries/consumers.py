@@ -29,14 +29,29 @@ def read(connection: SqlConnection, names: Sequence[str]) -> dict[str, int]:
     return found
 
 
-def advance(connection: SqlConnection, cursors: Mapping[str, int]) -> bool:
-    """Set cursors. Return False and change nothing if one is already there or above."""
-    names = sorted(cursors)
-    stored = read(connection, names)
-    if any(row <= stored.get(name, 0) for name, row in cursors.items()):
-        return False
+def has_reached(stored: Mapping[str, int], cursors: Mapping[str, int]) -> bool:
+    """Return whether a stored cursor is already at its new position or above."""
+    return any(row <= stored.get(name, 0) for name, row in cursors.items())
+
+
+def advance(connection: SqlConnection, cursors: Mapping[str, int]) -> None:
+    """Set cursors, unless one is already there or above."""
+    if not has_reached(read(connection, sorted(cursors)), cursors):
+        _write(connection, cursors)
+
+
+def advance_or_fail(connection: SqlConnection, cursors: Mapping[str, int]) -> None:
+    """Like `advance`, but fail with a conflict. That needs no read, which saves a round trip."""
+    pair = f"({connection.placeholders[str]}, {connection.placeholders[int]})"
+    for chunk in _chunks(sorted(cursors)):
+        # This inserts a duplicate of each cursor that has reached its new position.
+        connection.execute(
+            "INSERT INTO cursors (consumer, n) SELECT consumer, n"  # noqa: S608
+            f" FROM (VALUES {','.join([pair] * len(chunk))}) AS v CROSS JOIN cursors"
+            " WHERE consumer = v.column1 AND n >= v.column2",
+            [value for name in chunk for value in (name, cursors[name])],
+        )
     _write(connection, cursors)
-    return True
 
 
 def _write(connection: SqlConnection, cursors: Mapping[str, int]) -> None:

@@ -6,9 +6,11 @@ from typing import TypeVar
 
 from msgspec import Struct
 
+from hearth.core.community.role_menus import RoleMenu
 from hearth.core.community.scheduled_events.models import ACTIVE, ScheduledEvent
 from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.member_table import MemberTable
+from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Guild, Snapshot
 from hearth.core.guilds.roles import Role
 from hearth.core.messages.expressions.emojis import Emoji
@@ -25,6 +27,8 @@ from hearth.store.metadata.queries.members import (
     UserLookup,
     load_guild_members,
     load_member_users,
+    request_first_users,
+    request_member_page,
 )
 from hearth.store.metadata.queries.oauth import INTEGRATIONS
 from hearth.store.metadata.queries.roles import ROLES
@@ -33,8 +37,9 @@ from hearth.store.metadata.queries.soundboard import SOUNDS
 from hearth.store.metadata.queries.stickers import STICKERS
 from hearth.store.metadata.queries.threads import assemble_threads
 from hearth.store.metadata.queries.webhooks import WEBHOOKS
+from hearth.store.metadata.queries.welcome import ROLE_MENUS
 from hearth.store.metadata.tables import Table
-from hearth.store.sql.database import SqlConnection
+from hearth.store.sql.database import Deferred, SqlConnection
 
 _ENTRY_TABLES = (
     "invites", "vanity_addresses", "templates", "webhooks", "integrations", "commands", "emojis",
@@ -62,7 +67,9 @@ class _GuildTable(Table[Guild]):
 
 GUILDS = _GuildTable(Guild, "guilds", ids=["id"])
 
-Part = TypeVar("Part", AutomodRule, Role, Emoji, Sticker, Sound, Channel, Webhook, ScheduledEvent)
+Part = TypeVar(
+    "Part", AutomodRule, Role, RoleMenu, Emoji, Sticker, Sound, Channel, Webhook, ScheduledEvent
+)
 
 _GUILD_COLUMNS = {
     **dict.fromkeys(("channels", "roles", "emojis", "stickers", "webhooks"), "guild_id"),
@@ -72,56 +79,85 @@ _GUILD_COLUMNS = {
 """Tables whose IDs appear in URLs or as aggregate IDs, with the SQL for a row's guild."""
 
 
-def load_guild_snapshots(
+def request_guild_snapshots(
     connection: SqlConnection,
     ids: list[int],
     get_cached: UserLookup | None = None,
     with_members: bool = True,
-) -> dict[int, Snapshot]:
-    """Return whole guilds by ID, each table in order of its IDs, but no cached users."""
-    guilds = GUILDS.group_by(connection, "id", ids, f"AND {_IS_LIVE}")
+) -> Deferred[dict[int, Snapshot]]:
+    """Request whole guilds by ID, each table in order of its IDs, but no cached users."""
 
-    def parts(table: Table[Part], condition: str = "") -> dict[int, dict[int, Part]]:
-        rows = table.group_by(connection, "guild_id", guilds, f"{condition} ORDER BY id")
-        return {key: {row.id: row for row in rows[key]} for key in guilds}
+    def request(table: Table[Part], condition: str = "") -> Deferred[dict[int, dict[int, Part]]]:
+        groups = table.request_groups(connection, "guild_id", ids, f"{condition} ORDER BY id")
 
-    all_channels = parts(CHANNELS, f"AND archived = 0 AND NOT {IS_DELETED}")
-    roles, rules, webhooks = parts(ROLES), parts(AUTOMOD_RULES), parts(WEBHOOKS)
-    emojis, stickers, sounds = parts(EMOJIS), parts(STICKERS), parts(SOUNDS)
-    events = parts(SCHEDULED_EVENTS, f"AND status <= {int(ACTIVE)}")
-    integrations = INTEGRATIONS.group_by(connection, "guild_id", guilds, "ORDER BY bot_id")
-    members = {
-        key: load_guild_members(connection, key) if with_members else MemberTable()
-        for key in guilds
-    }
-    user_ids = chain.from_iterable(members.values())
-    users = load_member_users(
-        connection, filterfalse(get_cached, user_ids) if get_cached else user_ids
-    )
-    snapshots: dict[int, Snapshot] = {}
-    for key, (guild,) in guilds.items():
-        rows = all_channels[key].values()
-        channels = {row.id: row for row in rows if not row.is_thread}
-        active = [row for row in rows if row.is_thread and row.parent_id in channels]
-        snapshots[key] = Snapshot(
-            guild=guild,
-            channels=channels,
-            threads={thread.channel.id: thread for thread in assemble_threads(connection, active)},
-            roles=roles[key],
-            members=members[key],
-            users={user.id: user for user in map(users.get, members[key]) if user},
-            presences={},
-            integrations={thread.bot_id: thread for thread in integrations[key]},
-            emojis=emojis[key],
-            stickers=stickers[key],
-            automod_rules=rules[key],
-            sounds=sounds[key],
-            scheduled_events=events[key],
-            webhooks={
-                i: thread for i, thread in webhooks[key].items() if thread.channel_id in channels
-            },
-        )
-    return snapshots
+        def index() -> dict[int, dict[int, Part]]:
+            rows = groups()
+            return {key: {row.id: row for row in rows[key]} for key in ids}
+
+        return index
+
+    get_guilds = GUILDS.request_groups(connection, "id", ids, f"AND {_IS_LIVE}")
+    get_channels = request(CHANNELS, f"AND archived = 0 AND NOT {IS_DELETED}")
+    get_roles = request(ROLES)
+    get_rules = request(AUTOMOD_RULES)
+    get_webhooks = request(WEBHOOKS)
+    get_emojis = request(EMOJIS)
+    get_stickers = request(STICKERS)
+    get_sounds = request(SOUNDS)
+    get_events = request(SCHEDULED_EVENTS, f"AND status <= {int(ACTIVE)}")
+    get_menus = request(ROLE_MENUS)
+    get_integrations = INTEGRATIONS.request_groups(connection, "guild_id", ids, "ORDER BY bot_id")
+    pages = {key: request_member_page(connection, key) for key in ids if with_members}
+    # With a cache, reading only the missing users is worth another round trip.
+    get_first_users = request_first_users(connection, () if get_cached else pages)
+
+    def assemble() -> dict[int, Snapshot]:
+        guilds = get_guilds()
+        if not guilds:
+            return {}
+        members = {
+            key: load_guild_members(connection, key, pages[key]) if with_members else MemberTable()
+            for key in guilds
+        }
+        users = get_first_users()
+        user_ids = chain.from_iterable(members.values())
+        users |= load_member_users(connection, filterfalse(get_cached or users.get, user_ids))
+        all_channels = get_channels()
+        roles, rules, webhooks = get_roles(), get_rules(), get_webhooks()
+        emojis, stickers, sounds = get_emojis(), get_stickers(), get_sounds()
+        events, menus, integrations = get_events(), get_menus(), get_integrations()
+        snapshots: dict[int, Snapshot] = {}
+        active: list[Channel] = []
+        for key, (guild,) in guilds.items():
+            rows = all_channels[key].values()
+            channels = {row.id: row for row in rows if not row.is_thread}
+            active += [row for row in rows if row.is_thread and row.parent_id in channels]
+            snapshots[key] = Snapshot(
+                guild=guild,
+                channels=channels,
+                threads={},
+                roles=roles[key],
+                members=members[key],
+                users={user.id: user for user in map(users.get, members[key]) if user},
+                presences={},
+                integrations={row.bot_id: row for row in integrations[key]},
+                emojis=emojis[key],
+                stickers=stickers[key],
+                automod_rules=rules[key],
+                role_menus=menus[key],
+                sounds=sounds[key],
+                scheduled_events=events[key],
+                webhooks={i: row for i, row in webhooks[key].items() if row.channel_id in channels},
+            )
+        for thread in assemble_threads(connection, active):
+            snapshots[thread.channel.guild_id or 0].threads[thread.channel.id] = thread
+        return snapshots
+
+    return assemble
+
+
+def _load_guild_snapshots(connection: SqlConnection, ids: list[int]) -> dict[int, Snapshot]:
+    return request_guild_snapshots(connection, ids)()
 
 
 class GuildQueries(BaseQueries):
@@ -132,21 +168,29 @@ class GuildQueries(BaseQueries):
 
         Members, channels and roles are ordered by ID. The snapshot's `n` is 0.
         """
-        return await self._database.read_batched(load_guild_snapshots, guild_id, consistent=True)
+        return await self._database.read_batched(_load_guild_snapshots, guild_id, consistent=True)
 
     async def load_membership(self, guild_id: int, user_ids: Collection[int]) -> Snapshot | None:
         """Return a guild with only its roles, integrations, these members and their sponsors."""
 
         def read(connection: SqlConnection) -> Snapshot | None:
-            guild = GUILDS.one(connection, f"id = ? AND {_IS_LIVE}", [guild_id])
+            in_guild = "WHERE guild_id = ?"
+
+            def request_members(wanted: Collection[int]) -> Deferred[list[Member]]:
+                is_listed, ids = connection.in_condition("user_id", wanted)
+                clause = f"{in_guild} AND {is_listed}"
+                return MEMBERS.request_few(connection, clause, [guild_id, ids])
+
+            get_guild = GUILDS.request_one(connection, f"id = ? AND {_IS_LIVE}", [guild_id])
+            get_roles = ROLES.request_few(connection, in_guild, [guild_id])
+            get_bots = INTEGRATIONS.request_few(connection, in_guild, [guild_id])
+            get_members = request_members(user_ids)
+            guild = get_guild()
             if guild is None:
                 return None
-            in_guild = "WHERE guild_id = ?"
-            roles = ROLES.few(connection, in_guild, [guild_id])
-            bots = INTEGRATIONS.few(connection, in_guild, [guild_id])
-            sponsor_ids = [bot.user_id for bot in bots if bot.bot_id in user_ids]
-            is_listed, ids = connection.in_condition("user_id", [*user_ids, *sponsor_ids])
-            members = MEMBERS.few(connection, f"{in_guild} AND {is_listed}", [guild_id, ids])
+            roles, bots, members = get_roles(), get_bots(), get_members()
+            if sponsor_ids := [bot.user_id for bot in bots if bot.bot_id in user_ids]:
+                members += request_members(sponsor_ids)()
             return Snapshot(
                 guild=guild,
                 channels={},

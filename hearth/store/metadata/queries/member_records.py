@@ -4,6 +4,7 @@ from collections.abc import Iterable
 
 from hearth.core.moderation.member_records import (
     FormerName,
+    GreetingState,
     JoinSource,
     LastSeen,
     MemberFlag,
@@ -46,6 +47,17 @@ class MemberRecordQueries(BaseQueries):
     async def list_join_sources(self, user_id: int) -> list[JoinSource]:
         """Return the invites with which a user joined guilds."""
         return await self._many(JOIN_SOURCES, "WHERE user_id = ? ORDER BY guild_id", user_id)
+
+    async def list_due_greetings(self, guild_id: int, user_ids: Iterable[int]) -> list[JoinSource]:
+        """Return the join sources of those users whose greeting is due."""
+        id_list = list(user_ids)
+
+        def read(connection: SqlConnection) -> list[JoinSource]:
+            condition, ids = connection.in_condition("user_id", id_list)
+            clause = f"WHERE guild_id = ? AND {condition} AND greeting = {GreetingState.DUE}"
+            return JOIN_SOURCES.many(connection, f"{clause} ORDER BY user_id", (guild_id, ids))
+
+        return await self._database.read(read)
 
     async def list_former_names(
         self, user_id: int, guild_id: int | None = None

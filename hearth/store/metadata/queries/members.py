@@ -11,7 +11,7 @@ from hearth.core.users.models import User
 from hearth.store.metadata.base import BaseQueries, in_partitions, is_live_sql
 from hearth.store.metadata.queries.users import USERS
 from hearth.store.metadata.tables import Table
-from hearth.store.sql.database import SqlConnection
+from hearth.store.sql.database import Deferred, SqlConnection
 from hearth.util.batches import batches
 
 UserLookup = Callable[[int], User | None]
@@ -21,11 +21,17 @@ MEMBERS = Table(Member, "members", ["guild_id", "user_id"])
 _PAGE_SIZE = 2_000
 """Rows decoded at a time. They take about a millisecond, in which the event loop cannot run."""
 
+_PAGE = "FROM members WHERE guild_id = ? AND user_id > ? ORDER BY user_id LIMIT ?"
+
+Page = list[list[Any]]
+
 _ID = USERS.columns.index("id")
 
 
-def load_guild_members(connection: SqlConnection, guild_id: int) -> MemberTable:
-    """Return a guild's members by user ID.
+def load_guild_members(
+    connection: SqlConnection, guild_id: int, first_page: Deferred[Page] | None = None
+) -> MemberTable:
+    """Return a guild's members by user ID. The caller may have requested their `first_page`.
 
     Members who differ only in their first two columns share one object, as do equal roles.
     """
@@ -41,19 +47,19 @@ def load_guild_members(connection: SqlConnection, guild_id: int) -> MemberTable:
 
     decode_member = MEMBERS.reader(roles=intern_roles)
     alike: dict[tuple[Any, ...], Member] = {}
-    after = -1
-    while rows := _read_page(connection, guild_id, after):
+    page = first_page or request_member_page(connection, guild_id)
+    while rows := page():
         for row in rows:
-            after = row[0]
             rest = tuple(row[2:])
             template = alike.get(rest)
             if template is None:
                 template = decode_member((guild_id, *row))
                 if len(alike) < _PAGE_SIZE:
                     alike[rest] = template
-            members.pack(after, row[1], template)
+            members.pack(row[0], row[1], template)
         if len(rows) < _PAGE_SIZE:
             break
+        page = request_member_page(connection, guild_id, after=rows[-1][0])
     return members
 
 
@@ -67,10 +73,22 @@ def load_member_users(connection: SqlConnection, user_ids: Iterable[int]) -> dic
     return users
 
 
-def _read_page(connection: SqlConnection, guild_id: int, after: int) -> list[list[Any]]:
-    """Return rows without their first column, which is the guild's ID."""
-    source = "FROM members WHERE guild_id = ? AND user_id > ? ORDER BY user_id LIMIT ?"
-    return connection.bulk(MEMBERS.columns[1:], source, (guild_id, after, _PAGE_SIZE))
+def request_member_page(
+    connection: SqlConnection, guild_id: int, after: int = -1
+) -> Deferred[Page]:
+    """Request rows without their first column, which is the guild's ID."""
+    return connection.request_bulk(MEMBERS.columns[1:], _PAGE, (guild_id, after, _PAGE_SIZE))
+
+
+def request_first_users(
+    connection: SqlConnection, guild_ids: Iterable[int]
+) -> Deferred[dict[int, User]]:
+    """Request the users on the first page of each guild's members."""
+    source = f"FROM users WHERE id IN (SELECT user_id {_PAGE})"
+    pages = [
+        connection.request_bulk(USERS.columns, source, (id, -1, _PAGE_SIZE)) for id in guild_ids
+    ]
+    return lambda: {row[_ID]: USERS.from_row(row) for page in pages for row in page()}
 
 
 class MemberQueries(BaseQueries):
@@ -126,5 +144,5 @@ class MemberQueries(BaseQueries):
             " JOIN members b ON b.guild_id = a.guild_id AND b.user_id = ?"
             f" JOIN guilds g ON g.id = a.guild_id WHERE a.user_id = ? AND {is_live_sql('g.id')}"
         )
-        rows = await self._database.read(lambda c: c.all(statement, (other_id, user_id)))
+        rows = await self._database.query(lambda c: c.request_all(statement, (other_id, user_id)))
         return {row[0]: not row[1] and (row[2] or 0) <= wall_ms for row in rows}

@@ -155,7 +155,8 @@ class ReadStateQueries(BaseQueries):
             READ_STATES.save(connection, back)
             STREAM_POSITIONS.save(connection, positions)
 
-        await self._database.write(write)
+        # Logins and system messages wait for a flush, so it must not last as long as an outage.
+        await self._database.write(write, is_idempotent=True)
 
     async def cap_read_states(self, id: int, partitions: PartitionFilter = None) -> None:
         """Clamp the read states of these partitions' channels to the message ID `id`."""

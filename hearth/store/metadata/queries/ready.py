@@ -13,10 +13,14 @@ from hearth.core.users.ready import ReadyData, TokenOwner
 from hearth.core.users.settings import UserState
 from hearth.store.metadata.base import BaseQueries
 from hearth.store.metadata.queries.accounts import ACCOUNTS
-from hearth.store.metadata.queries.dms import load_open_dms
+from hearth.store.metadata.queries.dms import request_open_dms
 from hearth.store.metadata.queries.email import EMAIL_ADDRESSES
-from hearth.store.metadata.queries.relationships import load_presence_watchers, load_user_states
+from hearth.store.metadata.queries.relationships import (
+    request_presence_watchers,
+    request_user_states,
+)
 from hearth.store.metadata.queries.sanctions import suspended_condition
+from hearth.store.metadata.queries.users import USERS
 from hearth.store.sql.database import MAX_BATCH_KEYS, SqlConnection
 
 _GUILDS, _DMS, _ACCOUNT, _FACTOR, _ADDRESS, _RELATIONSHIPS, _OTHERS, _ALERT = range(8)
@@ -59,7 +63,8 @@ _PROBE_QUERIES = [
 
 
 _TOKEN_OWNERS = (
-    "FROM tokens LEFT JOIN applications a ON a.bot_id = tokens.user_id"
+    "FROM tokens JOIN users u ON u.id = tokens.user_id"
+    " LEFT JOIN applications a ON a.bot_id = tokens.user_id"
     " LEFT JOIN second_factors f ON f.user_id = tokens.user_id WHERE tokens.hash IN ({})"
     f" AND NOT {suspended_condition('tokens.user_id')}"
 )
@@ -71,13 +76,14 @@ IdsByKind = dict[int, list[int]]
 def _load_token_owners(connection: SqlConnection, hashes: list[bytes]) -> dict[bytes, TokenOwner]:
     # Pad to one of three sizes, so that the statement cache stays effective.
     size = next(batch_size for batch_size in (1, 8, MAX_BATCH_KEYS) if batch_size >= len(hashes))
-    columns = [connection.to_hex("tokens.hash"), "tokens.user_id", "f.user_id", "a.flags"]
+    columns = [connection.to_hex("tokens.hash"), "f.user_id", "a.flags"]
+    columns += [f"u.{column}" for column in USERS.columns]
     source = _TOKEN_OWNERS.format(",".join("?" * size))
     padded = hashes + hashes[:1] * (size - len(hashes))
     rows = connection.bulk(columns, source, padded)
     return {
-        bytes.fromhex(hash): TokenOwner(user_id, factor is not None, flags or 0)
-        for hash, user_id, factor, flags in rows
+        bytes.fromhex(hash): TokenOwner(USERS.from_row(user), factor is not None, flags or 0)
+        for hash, factor, flags, *user in rows
     }
 
 
@@ -109,11 +115,13 @@ def _load_details(
     def having(*some: int) -> list[int]:
         return [user_id for user_id, kinds in requested if not kinds.isdisjoint(some)]
 
-    private = load_open_dms(connection, having(_DMS))
-    accounts = ACCOUNTS.group_by(connection, "user_id", having(_ACCOUNT))
-    addresses = EMAIL_ADDRESSES.group_by(connection, "user_id", having(_ADDRESS))
-    states = load_user_states(connection, having(_RELATIONSHIPS, _OTHERS), archived=False)
-    watching = load_presence_watchers(connection, having(_RELATIONSHIPS, _DMS))
+    get_private = request_open_dms(connection, having(_DMS))
+    get_accounts = ACCOUNTS.request_groups(connection, "user_id", having(_ACCOUNT))
+    get_addresses = EMAIL_ADDRESSES.request_groups(connection, "user_id", having(_ADDRESS))
+    get_states = request_user_states(connection, having(_RELATIONSHIPS, _OTHERS), archived=False)
+    get_watching = request_presence_watchers(connection, having(_RELATIONSHIPS, _DMS))
+    private, accounts, addresses = get_private(), get_accounts(), get_addresses()
+    states, watching = get_states(), get_watching()
     return {
         (i, kinds): ReadyData(
             guild_ids=[],

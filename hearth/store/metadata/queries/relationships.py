@@ -13,7 +13,7 @@ from hearth.core.users.settings import (
 from hearth.store.metadata.base import BaseQueries
 from hearth.store.metadata.queries.read_states import READ_STATES
 from hearth.store.metadata.tables import Stored, Table
-from hearth.store.sql.database import SqlConnection
+from hearth.store.sql.database import Deferred, SqlConnection
 
 RELATIONSHIPS = Table(Relationship, "relationships", ["user_id", "other_id"])
 NOTES = Table(UserNote, "notes", ["user_id", "other_id"])
@@ -32,10 +32,12 @@ DISMISSED_MENTIONS = Table(DismissedMention, "dismissed_mentions", ["user_id", "
 FRIEND, BLOCKED = int(RelationshipType.FRIEND), int(RelationshipType.BLOCKED)
 
 
-def load_presence_watchers(connection: SqlConnection, user_ids: list[int]) -> dict[int, list[int]]:
-    """Return the users who see each user's presence outside guilds."""
+def request_presence_watchers(
+    connection: SqlConnection, user_ids: list[int]
+) -> Deferred[dict[int, list[int]]]:
+    """Request the users who see each user's presence outside guilds."""
     if not user_ids:
-        return {}
+        return dict
     requested, ids = connection.in_condition("me.user_id", user_ids)
     is_other, _ = connection.in_condition("other_id", user_ids)
     # If blocks were looked up for each DM, PostgreSQL could read all friends each time.
@@ -44,53 +46,70 @@ def load_presence_watchers(connection: SqlConnection, user_ids: list[int]) -> di
         " JOIN channels c ON c.id = me.channel_id AND c.pair IS NOT NULL"
         " JOIN recipients p ON p.channel_id = me.channel_id AND p.user_id <> me.user_id"
         f" WHERE {requested} AND me.open = 1 AND p.open = 1"
+        " AND me.greeting_only = 0 AND p.greeting_only = 0"
         f" EXCEPT SELECT user_id, other_id FROM relationships me WHERE {requested} AND type = ?"
         f" EXCEPT SELECT other_id, user_id FROM relationships WHERE {is_other} AND type = ?"
         f" UNION SELECT user_id, other_id FROM relationships me WHERE {requested} AND type = ?)"
         " AS others ORDER BY id"
     )
     parameters = (ids, ids, BLOCKED, ids, BLOCKED, ids, FRIEND)
-    watchers: dict[int, list[int]] = {}
-    for seen, id in connection.bulk(["seen", "id"], source, parameters):
-        watchers.setdefault(seen, []).append(id)
-    return watchers
+    rows = connection.request_bulk(["seen", "id"], source, parameters)
+
+    def group() -> dict[int, list[int]]:
+        watchers: dict[int, list[int]] = {}
+        for seen, id in rows():
+            watchers.setdefault(seen, []).append(id)
+        return watchers
+
+    return group
+
+
+def _load_presence_watchers(connection: SqlConnection, user_ids: list[int]) -> dict[int, list[int]]:
+    return request_presence_watchers(connection, user_ids)()
 
 
 # This form uses the small index channels_unarchived, and reads no row of an archived thread.
 _ACTIVE = "AND EXISTS (SELECT 1 FROM channels WHERE id + 0 = +channel_id AND archived = 0)"
 
 
-def load_user_states(
+def request_user_states(
     connection: SqlConnection, user_ids: list[int], *, archived: bool = True
-) -> dict[int, UserState]:
-    """Return everything stored about each user's view of others and of notifications.
+) -> Deferred[dict[int, UserState]]:
+    """Request everything stored about each user's view of others and of notifications.
 
     Without `archived`, the read states of archived threads are omitted.
     """
 
-    def rows(table: Table[Stored], condition: str = "") -> dict[int, list[Stored]]:
+    def request(table: Table[Stored], condition: str = "") -> Deferred[dict[int, list[Stored]]]:
         # Each of these tables begins with the columns of its key.
-        return table.group_by(connection, "user_id", user_ids, f"{condition} ORDER BY 1, 2")
+        return table.request_groups(connection, "user_id", user_ids, f"{condition} ORDER BY 1, 2")
 
-    relationships, notes, settings = rows(RELATIONSHIPS), rows(NOTES), rows(SETTINGS)
-    notification_settings, pins, dismissed = (
-        rows(NOTIFICATION_SETTINGS),
-        rows(PIN_ACKS),
-        rows(DISMISSED_MENTIONS),
-    )
-    read = rows(READ_STATES, "" if archived else _ACTIVE)
-    return {
-        i: UserState(
-            relationships=relationships[i],
-            notes=notes[i],
-            settings=settings[i],
-            notification_settings=notification_settings[i],
-            read_states=read[i],
-            pin_acks=pins[i],
-            dismissed_mentions=dismissed[i],
-        )
-        for i in user_ids
-    }
+    get_relationships = request(RELATIONSHIPS)
+    get_notes = request(NOTES)
+    get_settings = request(SETTINGS)
+    get_notifications = request(NOTIFICATION_SETTINGS)
+    get_pins = request(PIN_ACKS)
+    get_dismissed = request(DISMISSED_MENTIONS)
+    get_read = request(READ_STATES, "" if archived else _ACTIVE)
+
+    def assemble() -> dict[int, UserState]:
+        relationships, notes, settings = get_relationships(), get_notes(), get_settings()
+        notifications, pins, dismissed = get_notifications(), get_pins(), get_dismissed()
+        read = get_read()
+        return {
+            i: UserState(
+                relationships=relationships[i],
+                notes=notes[i],
+                settings=settings[i],
+                notification_settings=notifications[i],
+                read_states=read[i],
+                pin_acks=pins[i],
+                dismissed_mentions=dismissed[i],
+            )
+            for i in user_ids
+        }
+
+    return assemble
 
 
 class RelationshipQueries(BaseQueries):
@@ -103,6 +122,16 @@ class RelationshipQueries(BaseQueries):
     async def relationship(self, user_id: int, other_id: int) -> Relationship | None:
         """Return a user's relationship to another user."""
         return await self._one(RELATIONSHIPS, "user_id = ? AND other_id = ?", user_id, other_id)
+
+    async def relationships_between(
+        self, user_id: int, other_id: int
+    ) -> tuple[Relationship | None, Relationship | None]:
+        """Return a user's relationship to another user, and the reverse one."""
+        clause = "WHERE (user_id = ?1 AND other_id = ?2) OR (user_id = ?2 AND other_id = ?1)"
+        rows = {
+            row.user_id: row for row in await self._few(RELATIONSHIPS, clause, user_id, other_id)
+        }
+        return rows.get(user_id), rows.get(other_id)
 
     async def has_mutual_friend(self, user_id: int, other_id: int) -> bool:
         """Return whether two users have a friend in common."""
@@ -117,9 +146,9 @@ class RelationshipQueries(BaseQueries):
         """Return the IDs of the users who see this user's presence outside guilds, ascending.
 
         These are friends, and users whose DM with this user is in the lists of both, unless one
-        of them blocks the other.
+        of them blocks the other, or it has only a greeting.
         """
-        return await self._database.read_batched(load_presence_watchers, user_id) or []
+        return await self._database.read_batched(_load_presence_watchers, user_id) or []
 
     async def notes(self, user_id: int) -> list[UserNote]:
         """Return a user's notes about others, by the other's ID."""
@@ -173,5 +202,5 @@ class RelationshipQueries(BaseQueries):
     async def user_state(self, user_id: int) -> UserState:
         """Return a user's relationships, notes, settings and read states, each ordered by key."""
         return await self._database.read(
-            lambda c: load_user_states(c, [user_id])[user_id], consistent=True
+            lambda c: request_user_states(c, [user_id])()[user_id], consistent=True
         )

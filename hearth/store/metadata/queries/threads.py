@@ -36,13 +36,14 @@ def assemble_threads(connection: SqlConnection, channels: Sequence[Channel]) -> 
     if not channels:
         return []
     condition, ids = connection.in_condition("thread_id", [row.id for row in channels])
-    count_rows = THREAD_COUNTS.many(connection, f"WHERE {condition}", (ids,))
-    counts = {row.thread_id: row for row in count_rows}
+    count_rows = THREAD_COUNTS.request_many(connection, f"WHERE {condition}", (ids,))
+    members = THREAD_MEMBERS.request_many(connection, f"WHERE {condition}", (ids,))
+    counts = {row.thread_id: row for row in count_rows()}
     threads = {
         row.id: Thread(row, {}, counts.get(row.id) or ThreadCount(thread_id=row.id))
         for row in channels
     }
-    for member in THREAD_MEMBERS.many(connection, f"WHERE {condition}", (ids,)):
+    for member in members():
         threads[member.thread_id].members[member.user_id] = member
     return list(threads.values())
 
@@ -138,6 +139,8 @@ class ThreadQueries(BaseQueries):
             columns = "id", "owner_id", "name"
             rows = connection.bulk(columns, f"{source} AND {contains}", (ids, *values))
             ordered = sorted(rows, key=lambda row: row[0], reverse=not criteria.messages.ascending)
+            if criteria.match_part:
+                ordered.sort(key=lambda row: len(row[2]))
             return [*islice((row[0] for row in ordered if criteria.matches(*row)), limit)]
 
         return await self._database.read(read)

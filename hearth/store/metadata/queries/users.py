@@ -5,7 +5,7 @@ from collections.abc import Iterable
 from hearth.core.users.models import User
 from hearth.store.metadata.base import BaseQueries
 from hearth.store.metadata.tables import Table
-from hearth.store.sql.database import SqlConnection
+from hearth.store.sql.database import Deferred, SqlConnection
 
 USERS = Table(User, "users", ids=["id"])
 
@@ -17,11 +17,11 @@ class UserQueries(BaseQueries):
         """Return the users that exist among `ids`, by ID."""
         requested = list(ids)
 
-        def read(connection: SqlConnection) -> list[User]:
+        def request(connection: SqlConnection) -> Deferred[list[User]]:
             condition, parameter = connection.in_condition("id", requested)
-            return USERS.many(connection, f"WHERE {condition} ORDER BY id", (parameter,))
+            return USERS.request_many(connection, f"WHERE {condition} ORDER BY id", (parameter,))
 
-        return await self._database.read(read)
+        return await self._database.query(request)
 
     async def user_by_name(self, username: str) -> User | None:
         """Return the user with exactly this username."""

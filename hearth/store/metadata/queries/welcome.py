@@ -8,6 +8,7 @@ from hearth.core.community.models import (
     VanityUrl,
     WelcomeSettings,
 )
+from hearth.core.community.role_menus import RoleMenu
 from hearth.core.ids import MAX_ID
 from hearth.store.metadata.base import BaseQueries
 from hearth.store.metadata.tables import Table
@@ -17,8 +18,16 @@ ONBOARDING_ANSWERS = Table(OnboardingAnswers, "onboarding_answers", ["guild_id",
 JOIN_REQUESTS = Table(JoinRequest, "join_requests", ["guild_id", "user_id"], ids=["id"])
 VANITY_URLS = Table(VanityUrl, "vanity_addresses", ["guild_id"])
 INVITE_TARGETS = Table(InviteTargets, "invite_targets", ["code"])
+ROLE_MENUS = Table(RoleMenu, "role_menus", ["guild_id", "id"])
 
-WELCOME_TABLES = (WELCOMES, ONBOARDING_ANSWERS, JOIN_REQUESTS, VANITY_URLS, INVITE_TARGETS)
+WELCOME_TABLES = (
+    WELCOMES,
+    ONBOARDING_ANSWERS,
+    JOIN_REQUESTS,
+    VANITY_URLS,
+    INVITE_TARGETS,
+    ROLE_MENUS,
+)
 
 
 class WelcomeQueries(BaseQueries):

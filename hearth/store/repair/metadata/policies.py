@@ -185,6 +185,7 @@ POLICIES = {
     "vanity_addresses": Policy("vanity URLs", template={}),
     "welcomes": Policy("rules and onboarding settings"),
     "onboarding_answers": _content("onboarding answers"),
+    "role_menus": Policy("role menus"),
     "join_requests": _transient("join requests"),
     "emojis": _content("emojis"),
     "emoji_images": _bookkeeping("emoji images"),
@@ -257,6 +258,8 @@ POLICIES = {
     ),
     "webhooks": Policy("webhooks"),
     "webhook_uses": _bookkeeping("webhook activity times"),
+    # The log's nonces keep an earlier state from repeating entries.
+    "feeds": Policy("feeds", "true", advice="Delete the feeds that report it, and add them again."),
     "authorizations": Policy("authorized applications"),
     "authorization_codes": _transient("authorization codes"),
     "access_tokens": Policy("OAuth2 tokens"),
