@@ -10,7 +10,6 @@ name: hearth-cluster
 
 x-settings: &settings
   HEARTH_CLUSTER_KEY: ${HEARTH_SECRET:?set it in .env to a long random string}
-  HEARTH_CLUSTER_NODES: 172.29.0.11:7000,172.29.0.12:7000,172.29.0.13:7000
   HEARTH_HTTP_PUBLIC_URL: http://127.0.0.1:8081
   HEARTH_STORAGE_METADATA: postgresql://hearth:${HEARTH_SECRET}@postgres/hearth
   HEARTH_STORAGE_MESSAGES: cassandra://cassandra/hearth

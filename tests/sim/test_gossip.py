@@ -58,6 +58,46 @@ def test_few_nodes_settle_after_any_faults(seed: int) -> None:
     cluster.settle()
 
 
+@pytest.mark.parametrize("seed", seeds(5, 500))
+def test_groups_that_formed_apart_merge(seed: int) -> None:
+    cluster = Cluster(seed, 3)
+    cluster.settle()
+    others = [Machine(cluster, number) for number in (100, 101, 102)]
+    for machine in others:
+        machine.seeds = {other.address for other in others}
+        machine.start()
+    cluster.run(10)
+    assert {len(machine.gossip.running) for machine in cluster.machines.values()} == {3}
+    others[1].seeds.add(cluster.all[2].address)
+    cluster.settle()
+
+
+@pytest.mark.parametrize("seed", seeds(5, 500))
+def test_all_nodes_return_at_once_with_new_addresses(seed: int) -> None:
+    cluster = Cluster(seed, 3)
+    cluster.settle()
+    for number, old in enumerate(cluster.all, 100):
+        old.stop()
+        new = Machine(cluster, number, name=old.name)
+        cluster.seeds.add(new.address)  # The old addresses have yet to expire.
+        new.start()
+    cluster.settle()
+    cluster.run(15)
+    assert sum(bool(machine.gossip) for machine in cluster.machines.values()) == 3
+
+
+def test_a_refused_node_starts_alone_once_all_others_are_gone() -> None:
+    cluster = Cluster(1, 2, loss=0)
+    cluster.settle()
+    cluster.all[1].stop()
+    successor = Machine(cluster, 100, name="node1").start()
+    cluster.run(1)
+    assert (successor.joined, successor.rival.name) == (False, "node1")
+    cluster.all[0].stop()
+    cluster.run(15)
+    assert successor.joined
+
+
 @pytest.mark.parametrize("seed", seeds(2, 500))
 def test_a_name_belongs_to_one_node(seed: int) -> None:
     cluster = Cluster(seed, 4)

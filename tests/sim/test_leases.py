@@ -16,6 +16,7 @@ from hearth.core.cluster.health import REMOTE_GRACE_S
 from hearth.core.cluster.leases import LEASE_S, RECONNECT_LEASES, Generation
 from hearth.core.cluster.nodes import NodeAddress
 from hearth.core.cluster.partitions import PARTITIONS, PartitionGrant
+from hearth.core.cluster.reachability import LinkFailure
 from hearth.core.ports.errors import DatabaseUnavailableError
 from hearth.net.cluster.bus.split_brain import REQUEST_TIMEOUT_S
 from hearth.net.cluster.leadership import Leadership
@@ -130,11 +131,14 @@ class Process:
         links = ((self.number, each.number) for each in self.cluster.running if each.partitions)
         return not self.cluster.blocked.isdisjoint(links)
 
-    async def _probe(self, peers: Set[NodeAddress], wait_s: float) -> set[NodeAddress]:
+    async def _probe(
+        self, peers: Set[NodeAddress], wait_s: float
+    ) -> dict[NodeAddress, LinkFailure]:
         listening = {process.address for process in self.cluster.running}
         blocked = {peer for peer in peers if (self.number, peer.port) in self.cluster.blocked}
         await asyncio.sleep(wait_s)
-        return blocked | (peers - listening)
+        failures = dict.fromkeys(blocked, self.cluster.failure)
+        return failures | dict.fromkeys(peers - listening, LinkFailure.NO_CONNECTION)
 
     def _on_lost(self, reason: str) -> None:
         self.cluster.exits.add(reason)
@@ -169,6 +173,7 @@ class Cluster:
         self.exits: set[str] = set()
         self.blocked: set[tuple[int, int]] = set()
         """Pairs of nodes of which the first cannot connect to the second."""
+        self.failure = LinkFailure.NO_CONNECTION
         self.unhealthy: set[int] = set()
         self.outdated: set[int] = set()
         """The nodes whose version neither probes nor reports links."""
@@ -469,6 +474,14 @@ def test_an_excluded_node_stays_out_until_it_is_the_last(cluster: Cluster, link)
     cluster.coordinator.kill()
     cluster.run(12)
     assert cluster.shares == [PARTITIONS]
+
+
+def test_both_ends_know_that_a_link_drops_large_packets(cluster: Cluster) -> None:
+    boot_in_order(cluster, 3)
+    cluster.blocked, cluster.failure = {(0, 2), (1, 2)}, LinkFailure.LARGE_PACKETS
+    cluster.run(40)
+    assert (cluster.resigned, find_excluded(cluster)) == ([2], [2])
+    assert [len(process.links.mtu_links) for process in cluster.running] == [1, 1, 2]
 
 
 def test_a_healthy_node_never_leaves_for_an_unhealthy_one(cluster: Cluster) -> None:

@@ -9,14 +9,12 @@ import msgspec
 
 from hearth.commands.doctor.findings import Finding
 from hearth.config import Config
-from hearth.core.cluster.health import OUTDATED, UNREACHABLE
+from hearth.core.cluster.fitness import IN_SYNC_S, cluster_clock_s
+from hearth.core.cluster.health import DROPS_LARGE_PACKETS, FAR, OUTDATED, SKEWED, UNREACHABLE
 from hearth.core.cluster.partitions import PARTITIONS
 from hearth.core.cluster.status import STATUS_SOCKET, ClusterStatus, NodeStatus
 from hearth.net.admin_client import NOT_READY
 from hearth.util import server_lock
-
-MAX_CLOCK_SKEW_S = 2.0
-"""Clock skew from the database that triggers a warning."""
 
 MAX_LAG_S = 0.5
 """Response time of a leader that triggers a warning."""
@@ -42,6 +40,23 @@ _TAKEOVER = (
     "Another node should take over within 5 seconds, or 30 after a network fault. If none does,"
     " check the logs on the nodes with the jobs role."
 )
+
+_SYNCHRONIZE = "Synchronize both clocks, for example with `timedatectl set-ntp true`."
+
+_OPEN_PORT = "Allow UDP and TCP on the cluster port between all nodes."
+
+_FAULT_REMEDIES = {
+    "disk full": "Free up space on its disk.",
+    OUTDATED.reason: "Install the same version as on the other nodes.",
+    UNREACHABLE.reason: _OPEN_PORT,
+    DROPS_LARGE_PACKETS.reason: (
+        "Lower the MTU of the nodes' network interfaces to what the network between them carries."
+    ),
+    SKEWED.reason: _SYNCHRONIZE,
+    FAR.reason: "Move it closer to the storage servers, or remove jobs from its cluster.roles.",
+}
+
+_ENGINE_NAMES = {"postgresql": "PostgreSQL", "cassandra": "Cassandra", "valkey": "Valkey"}
 
 STATUS_TIMEOUT_S = 40.0
 """Generous, because an unavailable database can delay the node's response."""
@@ -78,6 +93,12 @@ def format_node(status: ClusterStatus, node: NodeStatus) -> str:
             parts.append(f"region {work.region}")
         if work.lag_s is not None:
             parts.append(f"lag {1000 * work.lag_s:.0f} ms")
+    if node.round_trips_s:
+        parts.append(f"storage {1000 * max(node.round_trips_s.values()):.1f} ms")
+    if node.ahead_s is not None:
+        parts.append(f"clock {node.ahead_s:+z.1f} s")
+    if node.mtu_links:
+        parts.append(f"links that drop large packets {node.mtu_links}")
     return f"{node.name} {node.address} {', '.join(parts)}"
 
 
@@ -112,7 +133,8 @@ def evaluate_cluster(status: ClusterStatus, expected: tuple[str, ...]) -> list[F
             "nodes",
             "warning",
             f"This node gets no response from {item}.",
-            "Start Hearth there, and allow UDP and TCP on this port between all nodes.",
+            "Start Hearth there, and allow UDP and TCP on this port between all nodes. If that node"
+            " is gone for good, remove it from cluster.nodes.",
         )
         for item in status.missing_nodes(expected)
     ]
@@ -120,18 +142,14 @@ def evaluate_cluster(status: ClusterStatus, expected: tuple[str, ...]) -> list[F
     if status.database:
         remedy = "Until it is back, no other node can take over. Run `hearth doctor database`."
         findings.append(Finding("database", "trouble", status.database, remedy))
-    elif abs(status.ahead_s) > MAX_CLOCK_SKEW_S:
-        side = "ahead of" if status.ahead_s > 0 else "behind"
-        text = f"This machine's clock is {abs(status.ahead_s):.0f} s {side} the database's."
-        remedy = "Synchronize both clocks, for example with `timedatectl set-ntp true`."
-        findings.append(Finding("clock", "warning", text, remedy))
+    elif clocks := _check_clocks(status):
+        findings += clocks
     else:
         findings.append(
-            Finding(
-                "database", "ok", "PostgreSQL is reachable, and its clock matches this machine's."
-            )
+            Finding("database", "ok", "PostgreSQL is reachable, and its clock matches the nodes'.")
         )
     checks = (
+        _check_distance,
         _check_eligibility,
         _check_connections,
         _check_roles,
@@ -142,20 +160,56 @@ def evaluate_cluster(status: ClusterStatus, expected: tuple[str, ...]) -> list[F
     return findings + [item for check in checks for item in check(status)]
 
 
+def _check_clocks(status: ClusterStatus) -> list[Finding]:
+    """Report the clocks that differ from most others, including the database's."""
+    offsets = {node.name: node.ahead_s for node in status.nodes} | {status.name: status.ahead_s}
+    reference_s = cluster_clock_s(offsets.values())
+    findings: list[Finding] = []
+    reference = "the database's"
+    if abs(reference_s) > IN_SYNC_S:
+        reference = "most nodes'"
+        text = f"The database's clock is {_describe_offset(-reference_s)} {reference}."
+        findings.append(Finding("clock", "warning", text, _SYNCHRONIZE))
+    else:
+        reference_s = 0.0
+    for name, ahead_s in offsets.items():
+        if ahead_s is not None and abs(ahead_s - reference_s) > IN_SYNC_S:
+            text = f"The clock of {name} is {_describe_offset(ahead_s - reference_s)} {reference}."
+            findings.append(Finding("clock", "warning", text, _SYNCHRONIZE))
+    return findings
+
+
+def _describe_offset(ahead_s: float) -> str:
+    return f"{abs(ahead_s):.0f} s {'ahead of' if ahead_s > 0 else 'behind'}"
+
+
+def _check_distance(status: ClusterStatus) -> list[Finding]:
+    """Show the distances of this node, and of those that are too far to lead."""
+    findings: list[Finding] = []
+    for node in status.nodes:
+        if node.round_trips_s and (node.address == status.address or node.fault == FAR.reason):
+            times = ", ".join(
+                f"{_ENGINE_NAMES.get(engine, engine)} {1000 * seconds:.1f} ms"
+                for engine, seconds in sorted(node.round_trips_s.items())
+            )
+            findings.append(Finding("distance", "ok", f"Round trips from {node.name}: {times}."))
+    return findings
+
+
 def _check_jobs(status: ClusterStatus) -> list[Finding]:
     """Report the leaders whose settings differ from the coordinator's."""
-    rules = {node: node.work.rules for node in status.nodes if node.work and node.work.rules}
-    leader = next((rule for rule in rules if rule.address == status.owner), None)
-    if leader is None:
+    rules = {node.name: node.work.rules for node in status.nodes if node.work and node.work.rules}
+    leader = next((node.name for node in status.nodes if node.address == status.owner), None)
+    if leader not in rules:
         return []
     return [
         Finding(
             "jobs",
             "warning",
-            f"{node.name} has different settings for {effect} than {leader.name}.",
+            f"{name} has different settings for {effect} than {leader}.",
             f"Set the same {settings} on all nodes with the jobs role, and restart them.",
         )
-        for node, node_rules in rules.items()
+        for name, node_rules in rules.items()
         for (effect, settings), actual, other in zip(
             _MISMATCH_EFFECTS, node_rules, rules[leader], strict=True
         )
@@ -198,8 +252,16 @@ def _check_connections(status: ClusterStatus) -> list[Finding]:
     """Report nodes whose connections are down or slow."""
     is_served = any(node.work is None or node.work.lag_s is not None for node in status.nodes)
     findings: list[Finding] = []
-    for node in status.nodes:
-        if node.work is None:
+    # These faults take a node out of service, and `_check_eligibility` names the real cause.
+    causes = UNREACHABLE.reason, DROPS_LARGE_PACKETS.reason, SKEWED.reason
+    nodes = [node for node in status.nodes if node.fault not in causes]
+    if status.fault in causes:
+        return []
+    for node in nodes:
+        if not node.gossips:
+            text = f"{node.name} at {node.address} is running, but doesn't answer over UDP."
+            remedy = f"If it has just started or stopped, wait a few seconds. {_OPEN_PORT}"
+        elif node.work is None:
             text = f"{node.name} at {node.address} is running, but didn't report its status."
             remedy = "It may be busy, so run `hearth doctor cluster` to check again."
             if node.address != status.address:
@@ -218,7 +280,7 @@ def _check_connections(status: ClusterStatus) -> list[Finding]:
         else:
             continue
         findings.append(Finding("links", "warning" if is_served else "trouble", text, remedy))
-    if findings or not is_served:
+    if findings or not is_served or nodes != status.nodes:
         return findings
     return [Finding("links", "ok", "All running nodes can reach the leaders.")]
 
@@ -246,19 +308,24 @@ def _check_eligibility(status: ClusterStatus) -> list[Finding]:
     findings: list[Finding] = []
     if status.fault and not status.database:
         serves = any(node.partitions for node in status.nodes if node.address == status.address)
-        text = f"This node cannot {'store messages' if serves else 'take over'}: {status.fault}."
-        remedy = "Free up space on its disk." if "full" in status.fault else "Check its log."
-        if status.fault == OUTDATED.reason:
-            remedy = "Install the same version as on the other nodes."
-        elif status.fault == UNREACHABLE.reason:
-            remedy = "Allow UDP and TCP on the cluster port between all nodes."
+        text = f"This node can't do its work: {status.fault}."
+        remedy = _suggest_remedy(status.fault)
         findings.append(Finding("health", "trouble" if serves else "warning", text, remedy))
     for node in status.nodes:
         should = node.work is None or "jobs" in node.work.roles
-        if should and not node.able and node.address != status.address:
+        if node.address == status.address:
+            continue
+        if node.fault:
+            text = f"{node.name} at {node.address} can't do its work: {node.fault}."
+            findings.append(Finding("nodes", "warning", text, _suggest_remedy(node.fault)))
+        elif should and node.gossips and not node.able:
             text = f"{node.name} at {node.address} cannot take over now."
             findings.append(Finding("nodes", "warning", text, "Run `hearth doctor cluster` there."))
     return findings
+
+
+def _suggest_remedy(fault: str) -> str:
+    return _FAULT_REMEDIES.get("disk full" if "full" in fault else fault, "Check its log.")
 
 
 def _check_partitions(status: ClusterStatus) -> Finding:

@@ -5,7 +5,7 @@ it. An unreachable node becomes suspect, and is declared dead unless it refutes 
 Updates are piggybacked on these packets. Nodes whose views differ do a full sync.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Set
 from math import ceil, log2, log10
 
 from msgspec import structs
@@ -37,7 +37,7 @@ SUSPECT_TIMEOUT_S = 2.0
 """Minimum time a suspect has to refute the suspicion. It grows with the cluster size."""
 
 BOOTSTRAP_TIMEOUT_S = 2.0
-"""A seed that gets no response for this long starts a new cluster."""
+"""A node that gets no response for this long starts a group of its own. Groups merge later."""
 
 NAME_CONFLICT_TIMEOUT_S = 12.0
 """How long a node waits for its name to become free. A crashed node holds it for a while."""
@@ -64,14 +64,14 @@ OutgoingPackets = list[tuple[NodeAddress, GossipPacket]]
 class Gossip:
     """The view of one node, `me`. Callers send the packets that the methods return.
 
-    `seeds` are addresses where other nodes may run. `on_report` is called with each new report
-    about another node. Times are in monotonic seconds.
+    `seeds` returns the addresses where other nodes may run. `on_report` is called with each new
+    report about another node. Times are in monotonic seconds.
     """
 
     def __init__(
         self,
         me: Node,
-        seeds: Sequence[NodeAddress],
+        seeds: Callable[[], Set[NodeAddress]],
         now: float,
         rng: RandomSource,
         on_report: Callable[[NodeReport], None] = lambda report: None,
@@ -84,12 +84,12 @@ class Gossip:
         self.conflicting_node: Node | None = None
         """The node that forces this one to exit: same name or address, or incompatible version."""
         self._state, self._incarnation, self._eligible = NodeState.ALIVE, 0, False
-        self._is_seed = me.address in seeds
-        self._seeds = [seed for seed in seeds if seed != me.address]
+        self._seeds = seeds
         self._rng, self._on_report = rng, on_report
         self._started_at = now
-        self._join_rejected = False
-        """Whether a peer has rejected this node's join request."""
+        self._bootstrap_at = now + BOOTSTRAP_TIMEOUT_S + rng.random()
+        self.rival: Node | None = None
+        """The node whose name or address this one waits for. It may have crashed."""
         self._next_probe_at = now
         """When the next period begins."""
         self._broadcasts: dict[int, int] = {}
@@ -124,6 +124,11 @@ class Gossip:
     def running(self) -> list[Node]:
         """All nodes believed to be running, including this one."""
         return [self.me, *(entry.node for entry in self.reports.values() if entry.state.is_running)]
+
+    @property
+    def running_addresses(self) -> set[NodeAddress]:
+        """The addresses of the `running` nodes."""
+        return {node.address for node in self.running}
 
     @property
     def responsive_addresses(self) -> set[NodeAddress]:
@@ -232,12 +237,14 @@ class Gossip:
 
     def _join(self, now: float) -> OutgoingPackets:
         """Contact the seeds until one responds or this node starts its own cluster."""
-        alone = self._is_seed and now - self._started_at >= BOOTSTRAP_TIMEOUT_S + self._rng.random()
-        self.joined = not self._seeds or (alone and not self._join_rejected)
+        seeds = {*self._seeds()}
+        if self.rival is not None:
+            seeds.add(self.rival.address)  # If that node is running, it will respond.
+        seeds.discard(self.me.address)
+        self.joined = not seeds or now >= self._bootstrap_at
         self._next_probe_at = now + PROBE_INTERVAL_S
-        return [
-            (seed, GossipPacket(PacketKind.JOIN, 0, [self._own_report()])) for seed in self._seeds
-        ]
+        request = GossipPacket(PacketKind.JOIN, 0, [self._own_report()])
+        return [(seed, request) for seed in sorted(seeds)]
 
     def _handle_join(self, source: NodeAddress, joining: Node) -> OutgoingPackets:
         """Send a new node all reports, or name the node that it conflicts with."""
@@ -258,13 +265,13 @@ class Gossip:
             self.joined, self._next_probe_at = True, now
             self._merge_reports(now, packet)
         elif packet.kind is PacketKind.REFUSED and len(packet.reports) > 1:
-            self._join_rejected = True
+            self._bootstrap_at = now + NAME_CONFLICT_TIMEOUT_S
             responder, conflicting = packet.reports[0].node, packet.reports[1].node
             certain = responder == conflicting or not conflicting.is_compatible(self.me)
             if certain or now - self._started_at > NAME_CONFLICT_TIMEOUT_S:
                 self.conflicting_node = conflicting
-            elif conflicting.address not in self._seeds:
-                self._seeds.append(conflicting.address)  # If that node is running, it will respond.
+            else:
+                self.rival = conflicting
 
     def _has_same_name(self, other: Node) -> bool:
         """Return whether a node at another address has the name of this one."""
@@ -312,7 +319,7 @@ class Gossip:
         return node.address, self._build_packet(PacketKind.PING, self._sequence, node.id)
 
     def _ping_next(self, now: float) -> OutgoingPackets:
-        """Ping the next node, and one dead node that may only be partitioned."""
+        """Ping the next node, a dead one that may only be partitioned, and an unknown seed."""
         out: OutgoingPackets = []
         while self._probe_order and not self._is_running(self._probe_order[-1]):
             self._probe_order.pop()
@@ -332,10 +339,10 @@ class Gossip:
         dead = [id for id in self._ended_at if self.reports[id].state is NodeState.DEAD]
         if dead:
             out.append(self._ping(self.reports[self._rng.sample(dead, 1)[0]].node))
-        if self._seeds:
-            seed = self._rng.sample(self._seeds, 1)[0]
-            if all(entry.node.address != seed for entry in self.reports.values()):
-                out.append((seed, self._build_packet(PacketKind.PING, 0, 0)))
+        if strangers := sorted(self._seeds() - self.running_addresses):
+            # Its response starts a full sync, which merges two groups.
+            ping = GossipPacket(PacketKind.PING, 0, [self._own_report()], self._digest)
+            out.append((self._rng.sample(strangers, 1)[0], ping))
         return out
 
     # Reports

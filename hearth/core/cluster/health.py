@@ -28,6 +28,19 @@ class Fault(Struct, frozen=True):
 HUNG = Fault("the event loop does not answer")
 UNREACHABLE = Fault("its link to another leader is broken")
 OUTDATED = Fault("a newer version of Hearth has changed the database")
+DROPS_LARGE_PACKETS = Fault("large packets are lost between it and another node")
+
+# These compare with the peers' measurements, which can be ten seconds older than the node's own.
+SKEWED = Fault("its clock is wrong", 15.0)
+FAR = Fault("it is much farther from the storage servers than other nodes", 30.0)
+
+ENVIRONMENT_FAULTS = {
+    "distance": FAR,
+    "clock": SKEWED,
+    "mtu": DROPS_LARGE_PACKETS,
+    "link": UNREACHABLE,
+}
+"""The faults that have no alert of their own, by their label in the metrics."""
 
 
 class Health:
@@ -50,7 +63,10 @@ class Health:
         step_s = min(now - self._checked_at, 2 * CHECK_INTERVAL_S)
         self._checked_at = now
         self._stalled_s += step_s
+        previous = self.fault
         self.fault = HUNG if self._stalled_s >= STALL_TIMEOUT_S else fault
+        if previous in (SKEWED, FAR) and self.fault != previous:
+            self._unhealthy_s = 0.0  # A long grace period must not use up a shorter one.
         is_worse = self.fault is not None and has_healthy_peer
         self._unhealthy_s = self._unhealthy_s + step_s if is_worse else 0.0
         return self.fault is not None and self._unhealthy_s >= self.fault.grace_s

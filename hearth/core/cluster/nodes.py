@@ -45,6 +45,24 @@ class Node(Struct, frozen=True, array_like=True):
         return self.oldest <= other.newest and other.oldest <= self.newest
 
 
+class NodeRecord(Struct, frozen=True):
+    """A running node's entry in the database, where all other nodes find it."""
+
+    name: str
+    can_lead: bool = False
+    """Whether it has the `jobs` role."""
+    is_eligible: bool = False
+    """Whether it is a healthy leader. Unlike gossip, this reaches a node with a wrong clock."""
+    fault: str = ""
+    """Why it can't do its work, or an empty string."""
+    round_trips_s: dict[str, float] = {}
+    """Its distance to each engine."""
+    ahead_s: float | None = None
+    """How far its clock is ahead of the database's."""
+    mtu_links: int = 0
+    """How many of its broken links drop only large packets."""
+
+
 class NodeState(IntEnum):
     """A node's state. Between reports with the same incarnation, the greater state wins."""
 

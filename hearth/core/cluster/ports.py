@@ -4,7 +4,7 @@ from collections.abc import Collection, Mapping, Sequence, Set
 from typing import Protocol
 
 from hearth.core.cluster.leases import Generation, Lease, LeaseState, LeaseTable
-from hearth.core.cluster.nodes import NodeAddress
+from hearth.core.cluster.nodes import NodeAddress, NodeRecord
 from hearth.core.cluster.partitions import PartitionGrant
 from hearth.core.cluster.reachability import LinkReport, LinkReports
 
@@ -36,6 +36,18 @@ class LeaseStore(Protocol):
 
     async def release(self, holder_id: int, epochs: Mapping[int, int]) -> None:
         """Free closed partitions. `epochs` keeps a retry from freeing a later grant."""
+        ...
+
+
+class DirectoryStore(Protocol):
+    """The records of the running nodes. Methods raise `StorageError`."""
+
+    async def list_node(self, node: NodeAddress, record: NodeRecord | None) -> None:
+        """Replace or delete a node's record."""
+        ...
+
+    async def listed_nodes(self, max_age_s: float) -> Mapping[NodeAddress, NodeRecord]:
+        """Return the recent records. Earlier versions write none, but their leases count."""
         ...
 
 

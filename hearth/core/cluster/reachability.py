@@ -1,21 +1,32 @@
 """Decides which nodes must leave when some of them reach the database but not each other."""
 
 from collections.abc import Collection, Mapping, Sequence
+from enum import Enum, auto
 
 from msgspec import Struct
 
 from hearth.core.cluster.nodes import NodeAddress
 
 
+class LinkFailure(Enum):
+    """How a probe has failed."""
+
+    NO_CONNECTION = auto()
+    LARGE_PACKETS = auto()
+    """The handshake succeeded, but a full-sized packet was lost."""
+
+
 class LinkReport(Struct, frozen=True):
     """The report of a node at either end of a broken link. Other nodes have none."""
 
     unreachable: frozenset[NodeAddress] = frozenset()
-    """The nodes that it cannot connect to."""
+    """The nodes that it cannot connect or send to."""
     is_healthy: bool = True
     """Whether it passes its own health checks."""
     can_lead: bool = False
     """Whether its role and its version let it lead. Earlier versions don't say."""
+    wrong_mtu: frozenset[NodeAddress] = frozenset()
+    """Those unreachable nodes that get its small packets."""
 
 
 LinkReports = Mapping[NodeAddress, LinkReport]
@@ -25,6 +36,12 @@ def broken_links(node: NodeAddress, reports: LinkReports) -> set[NodeAddress]:
     """Return the peers that a node cannot reach, or that cannot reach it."""
     inbound = {peer for peer, report in reports.items() if node in report.unreachable}
     return inbound | reports.get(node, LinkReport()).unreachable
+
+
+def mtu_links(node: NodeAddress, reports: LinkReports) -> set[NodeAddress]:
+    """Return those of the `broken_links` that drop only large packets."""
+    inbound = {peer for peer, report in reports.items() if node in report.wrong_mtu}
+    return inbound | reports.get(node, LinkReport()).wrong_mtu
 
 
 def waiting_nodes(leaders: Collection[NodeAddress], reports: LinkReports) -> list[NodeAddress]:

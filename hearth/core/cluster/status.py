@@ -41,6 +41,16 @@ class NodeStatus(Struct, frozen=True):
     work: NodeLoad | None = None
     """None if the node is unreachable."""
     partitions: int = 0
+    gossips: bool = True
+    """False if only the database shows that the node runs."""
+    fault: str = ""
+    """Why the node can't do its work, or an empty string."""
+    round_trips_s: dict[str, float] = {}
+    """Its distance to each engine. Earlier versions measure nothing."""
+    ahead_s: float | None = None
+    """How far its clock is ahead of the database's."""
+    mtu_links: int = 0
+    """How many of its links drop large packets."""
 
 
 class ClusterStatus(Struct, frozen=True):
@@ -68,9 +78,12 @@ class ClusterStatus(Struct, frozen=True):
     """Why this node cannot lead, or an empty string."""
     leaderless: int = 0
     """The number of partitions that no running node leads."""
+    resolved: dict[str, list[str]] = {}
+    """The IP addresses of each entry in this node's `cluster.nodes`."""
 
     def missing_nodes(self, expected: tuple[str, ...]) -> list[str]:
         """Return the addresses of the nodes that are expected or hold a lease, but are down."""
         running = {node.address for node in self.nodes}
-        known = (*map(str, expected), *self.lost_leaders)  # msgspec can't encode `IpPort`.
+        running |= {name for name, found in self.resolved.items() if running.intersection(found)}
+        known = (*map(str, expected), *self.lost_leaders)  # msgspec can't encode `HostPort`.
         return [address for address in dict.fromkeys(known) if address not in running]

@@ -85,6 +85,8 @@ class ClusterClient:
         self.isolation_hooks: list[Callable[[], None]] = []
         self.lag_s: float | None = None
         """The latest round-trip time to the nearest leader."""
+        self.wait_reason = "it cannot connect to the coordinator"
+        """The reason why `connect` has not returned."""
         self._unready_reason: str | None = None
         self._healthy_at = 0.0
         self._gateway: Gateway
@@ -103,12 +105,15 @@ class ClusterClient:
                 if not has_warned:
                     logger.warning("waiting for a leader that runs this node's version")
                 has_warned = True
+                self.wait_reason = "a leader runs an earlier version"
             elif (link := self.router.link_for(COORDINATOR_PARTITION)) and link.welcome:
                 break
             await asyncio.sleep(RETRY_DELAY_S)
         self._welcome = link.welcome
         for unused in {*links} - {self._nearest_leader()}:
             unused.abort()
+        if self.is_durable:
+            self.wait_reason = "Valkey does not answer, or the leaders use another primary"
         self.subscriber.start(self.tasks)
         await self.subscriber.wait_until_current()
 

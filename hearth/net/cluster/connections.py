@@ -14,8 +14,10 @@ from functools import cache
 from typing import TypeVar
 
 from hearth.core.cluster.nodes import NodeAddress
+from hearth.core.cluster.reachability import LinkFailure
 from hearth.net.cluster.encryption import ClusterKey
 from hearth.util.tasks import BackgroundTasks
+from hearth.util.tcp_info import count_unacknowledged, read_round_trip_s
 
 P = TypeVar("P", bound=asyncio.Protocol)
 
@@ -35,6 +37,12 @@ RELAY_PREFACE = b"T"
 
 It also names the protocol: relays of versions that send "P" must not connect.
 """
+
+PROBE_FILLER = b"\0"
+"""The content of a probe. Earlier versions take it for a bad TLS handshake, and close quietly."""
+
+MAX_PROBE_BYTES = 9000
+"""Fills a jumbo frame. Only loopback has larger packets."""
 
 _KEEPALIVE_OPTIONS = {
     "TCP_KEEPIDLE": 1,
@@ -115,7 +123,7 @@ class NodeListener:
             if (first := await self._peek(sock)) == RELAY_PREFACE:
                 sock.recv(1)
                 self._pass_to_relay(sock)
-            elif first:  # A probe sends nothing.
+            elif first not in (b"", PROBE_FILLER):
                 await accept_node(socket.socket(fileno=sock.detach()), self._tls, self._factory)
 
     async def _peek(self, sock: socket.socket) -> bytes:
@@ -155,10 +163,10 @@ async def connect_node(
         raise
 
 
-async def find_unreachable(addresses: Set[NodeAddress], wait_s: float) -> set[NodeAddress]:
-    """Wait for `wait_s`, and return the nodes that have not accepted a TCP connection by then.
+async def probe_links(addresses: Set[NodeAddress], wait_s: float) -> dict[NodeAddress, LinkFailure]:
+    """Wait for `wait_s`, and return the nodes that took no TCP connection or no full-sized packet.
 
-    The two kernels complete the handshake, so a busy process on either side cannot fail it.
+    The peer's kernel acknowledges both, so a busy process on either side cannot fail a probe.
     """
     with ExitStack() as stack:
         sockets: dict[NodeAddress, socket.socket] = {}
@@ -167,19 +175,50 @@ async def find_unreachable(addresses: Set[NodeAddress], wait_s: float) -> set[No
                 sock = stack.enter_context(_create_socket(address))
                 if sock.connect_ex(tuple(address)) not in _EXHAUSTED:
                     sockets[address] = sock
-        await asyncio.sleep(wait_s)
-        return {address for address, sock in sockets.items() if not _has_connected(sock)}
+        await asyncio.sleep(wait_s / 4)
+        sent = {address for address, sock in sockets.items() if _send_full_packet(sock)}
+        await asyncio.sleep(wait_s * 3 / 4)
+        failures: dict[NodeAddress, LinkFailure] = {}
+        for address, sock in sockets.items():
+            if address not in sent and not _has_connected(sock):
+                failures[address] = LinkFailure.NO_CONNECTION
+            elif address in sent and _is_connected(sock) and count_unacknowledged(sock):
+                failures[address] = LinkFailure.LARGE_PACKETS
+        return failures
+
+
+async def time_handshake(address: NodeAddress) -> float | None:
+    """Return the kernel's round-trip time to any TCP server, or None if it doesn't answer."""
+    with suppress(OSError), _create_socket(address) as sock:
+        async with asyncio.timeout(CONNECT_TIMEOUT_S):
+            await asyncio.get_running_loop().sock_connect(sock, tuple(address))
+        return read_round_trip_s(sock)
+    return None
+
+
+def _send_full_packet(sock: socket.socket) -> bool:
+    """Send the largest packet that this path should carry. Return False without a connection."""
+    if not _is_connected(sock):
+        return False
+    with suppress(OSError):  # The peer has just dropped the idle connection.
+        size = sock.getsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG)
+        sock.send(PROBE_FILLER * min(size, MAX_PROBE_BYTES))
+    return True
+
+
+def _is_connected(sock: socket.socket) -> bool:
+    try:
+        sock.getpeername()
+    except OSError:
+        return False
+    return True
 
 
 def _has_connected(sock: socket.socket) -> bool:
-    try:
-        sock.getpeername()
-    except OSError:  # The peer may have dropped the idle connection since.
-        return sock.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR) in (
-            errno.ECONNRESET,
-            errno.EPIPE,
-        )
-    return True
+    if _is_connected(sock):
+        return True
+    # The peer may have dropped the idle connection since.
+    return sock.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR) in (errno.ECONNRESET, errno.EPIPE)
 
 
 @cache

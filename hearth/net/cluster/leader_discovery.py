@@ -11,7 +11,7 @@ from typing import TypeVar
 import msgspec
 from msgspec import Struct
 
-from hearth.core.cluster.nodes import AEAD_VERSION, Node, NodeAddress
+from hearth.core.cluster.nodes import AEAD_VERSION, Node, NodeAddress, NodeRecord
 from hearth.core.cluster.partitions import COORDINATOR_PARTITION, LeaseHolder, PartitionMap
 from hearth.net.cluster.encryption import ClusterKey
 from hearth.net.cluster.services import connect_service
@@ -40,6 +40,10 @@ class ClusterView(Struct, frozen=True):
     """Whether this node is about to be cut off."""
     broken_links: int = 0
     """The number of running nodes that this one cannot reach, or that cannot reach it."""
+    address: NodeAddress | None = None
+    """This node's resolved address. Earlier versions don't say."""
+    obstacle: str = ""
+    """Why this node doesn't lead although it should, or an empty string."""
 
     @property
     def coordinator(self) -> LeaseHolder | None:
@@ -58,6 +62,8 @@ class WorkerLoad(Struct, frozen=True):
     sessions: int = 0
     lag_s: float | None = None
     """The slowest leader's latest round-trip time. None while the worker cannot serve."""
+    wants_record: bool = False
+    """Asks for the node's `NodeRecord`. Earlier versions would take any response for a view."""
 
 
 class Discovery:
@@ -106,6 +112,7 @@ class DiscoveryServer:
         self._server: asyncio.Server | None = None
         self.view: ClusterView | None = None
         self.loads: dict[RpcConnection, WorkerLoad] = {}
+        self.get_record: Callable[[], NodeRecord] = lambda: NodeRecord("")
 
     async def open(self) -> None:
         self._server = await listen_unix(
@@ -130,7 +137,9 @@ class DiscoveryServer:
     ) -> None:
         if connection not in self.loads and self.view is not None:
             connection.send(FrameKind.VIEW, msgspec.msgpack.encode(self.view))
-        self.loads[connection] = msgspec.msgpack.decode(data, type=WorkerLoad)
+        load = self.loads[connection] = msgspec.msgpack.decode(data, type=WorkerLoad)
+        if load.wants_record:
+            connection.send(FrameKind.LOAD, msgspec.msgpack.encode(self.get_record()))
 
     def _on_close(self, connection: RpcConnection) -> None:
         self.loads.pop(connection, None)
@@ -143,6 +152,8 @@ class DiscoveryClient(Discovery):
         super().__init__(name, key)
         self._path = path
         self._wire: RpcConnection | None = None
+        self.record = NodeRecord(name)
+        """This node's measurements. They change too often to be part of the view."""
 
     async def run(self) -> None:
         """Stay connected to the agent until canceled."""
@@ -171,4 +182,7 @@ class DiscoveryClient(Discovery):
     def _on_frame(
         self, connection: RpcConnection, kind: FrameKind, number: int, data: bytes
     ) -> None:
-        self.update(msgspec.msgpack.decode(data, type=ClusterView))
+        if kind is FrameKind.LOAD:
+            self.record = msgspec.msgpack.decode(data, type=NodeRecord)
+        else:
+            self.update(msgspec.msgpack.decode(data, type=ClusterView))

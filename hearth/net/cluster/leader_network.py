@@ -10,7 +10,7 @@ from hearth.core.commits import Commit
 from hearth.core.errors import ApiError
 from hearth.core.ports.broker import Broker, Position, Topic
 from hearth.net.cluster.bus.broadcast import BroadcastListener
-from hearth.net.cluster.bus.leader_bus import ClusterBus, revocations
+from hearth.net.cluster.bus.leader_bus import CallEffects, ClusterBus, revocations
 from hearth.net.cluster.bus.publisher import OUTAGE_GRACE_S, Publisher, bus_unavailable
 from hearth.net.cluster.bus.records import BROADCAST
 from hearth.net.cluster.bus.recovery import BusRecovery
@@ -99,9 +99,11 @@ class LeaderNetwork:
         version = self.discovery.view.partitions.version
         return await resend(self.broker, self.bus.publisher, version, payload)
 
-    async def check_current(self, seen: Position | None) -> bool:
+    async def check_current(self, seen: Position | None, *, is_client: bool = False) -> bool:
         """Return whether the caches have `seen`, and every acknowledged revocation."""
         if self._is_durable:
+            if is_client:  # Internal calls go on in an idle cluster.
+                self.subscriber.keep_fresh()
             return await self.subscriber.check_revocations(seen)
         return await self.subscriber.check_current(seen)
 
@@ -139,6 +141,15 @@ class LeaderNetwork:
             await self.subscriber.catch_up(BROADCAST, position)
             if publisher.positions.get(BROADCAST) == position:
                 del publisher.positions[BROADCAST]
+
+    def may_answer_early(self, effects: CallEffects) -> bool:
+        """Return whether a client needn't wait until its call's events are published.
+
+        That holds for changes of the message log. They are durable, the next leader replays them
+        after a crash, and a read waits for its topic's unsent records.
+        """
+        is_journaled = effects.has_appended and not effects.has_published
+        return is_journaled and self._is_durable and not self.is_broker_unavailable()
 
     async def try_publish(self) -> bool:
         """Like `publish`, but return False instead of waiting out an outage."""

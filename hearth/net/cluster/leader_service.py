@@ -14,6 +14,7 @@ from hearth.core.cluster.partitions import partition_of
 from hearth.core.errors import UNAUTHORIZED, ApiError
 from hearth.core.operations import OPERATIONS, Principal
 from hearth.core.ports.errors import StorageError
+from hearth.net.cluster.bus.leader_bus import CallEffects, call_effects
 from hearth.net.cluster.bus.publisher import bus_unavailable
 from hearth.net.cluster.bus.records import BROADCAST, aggregate_topic
 from hearth.net.cluster.bus.subscriber import MAX_STALENESS_S
@@ -168,9 +169,10 @@ class LeaderService(RpcService):
             return Response(Status.OK, await network.primary.answer(request.payload))
         if aggregate_id is not None and not self._runtime.leads(aggregate_id):
             await self._wait_for_partition(aggregate_id)
+        is_client = request.authenticated_at is not None
         if kind is FrameKind.CALL:
             self._require_led(aggregate_id)
-            is_current = await network.check_current(request.broadcast)
+            is_current = await network.check_current(request.broadcast, is_client=is_client)
             is_degraded = not is_current or request.is_stale or not bus.publisher.is_available
             try:
                 if is_degraded:
@@ -183,11 +185,14 @@ class LeaderService(RpcService):
         self._require_led(aggregate_id)
         epoch = 0 if aggregate_id is None else bus.epochs[partition_of(aggregate_id)]
         added, topic = bus.publisher.added, aggregate_topic(aggregate_id or 0)
+        call_effects.set(effects := CallEffects())
         payload = await self._handle(connection, kind, aggregate_id or 0, request.payload)
         if request.is_read:
             has_unsent = bus.publisher.added != added or bus.publisher.has_unsent(topic)
             if network.is_broker_unavailable() or (has_unsent and not await network.try_publish()):
                 return Response(Status.OK, payload, is_published=False)
+        elif is_client and network.may_answer_early(effects):
+            pass
         elif bus.publisher.added != added:
             await network.publish()
         elif bus.publisher.has_unsent(topic):  # The response may reflect those commits.

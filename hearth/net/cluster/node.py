@@ -6,7 +6,7 @@ import random
 import secrets
 import socket
 import time
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Set
 from typing import cast
 
 import msgspec
@@ -92,8 +92,8 @@ class LocalNode(asyncio.DatagramProtocol):
         assert self.gossip is not None
         return self.gossip.me.address
 
-    async def join(self, address: NodeAddress, seeds: Sequence[NodeAddress]) -> None:
-        """Bind to `address` and join the cluster through any running node in `seeds`.
+    async def join(self, address: NodeAddress, seeds: Callable[[], Set[NodeAddress]]) -> None:
+        """Bind to `address` and join the cluster through any running node in `seeds()`.
 
         Raises `JoinError` or OSError. Canceling aborts the attempt.
         """

@@ -1,17 +1,19 @@
 """Probes the links to the leaders, and compares the results with other nodes' in the database."""
 
 import logging
-from collections.abc import Awaitable, Callable, Set
+from collections.abc import Awaitable, Callable, Mapping, Set
 from contextlib import suppress
 
 from hearth.core.cluster.leases import LEASE_S, Lease, LeaseState, initial_state
 from hearth.core.cluster.nodes import NodeAddress
 from hearth.core.cluster.ports import LinkStore
 from hearth.core.cluster.reachability import (
+    LinkFailure,
     LinkReport,
     LinkReports,
     broken_links,
     find_larger_group,
+    mtu_links,
     must_leave,
     waiting_nodes,
 )
@@ -35,8 +37,8 @@ CONFIRM_ROUNDS = 4
 REPORT_TTL_S = 120.0
 """A report outlasts a restart of its agent, which would otherwise take partitions again."""
 
-Probe = Callable[[Set[NodeAddress], float], Awaitable[Set[NodeAddress]]]
-"""Takes the given number of seconds, and returns the nodes that accepted no connection."""
+Probe = Callable[[Set[NodeAddress], float], Awaitable[Mapping[NodeAddress, LinkFailure]]]
+"""Takes the given number of seconds, and returns the nodes that failed."""
 
 
 class Reachability:
@@ -57,11 +59,14 @@ class Reachability:
         self._can_lead = can_lead
         self._reports: LinkReports = {}
         self._failures: dict[NodeAddress, int] = {}
+        self._wrong_mtu: frozenset[NodeAddress] = frozenset()
         self._unprobed: list[NodeAddress] = []
         self._losing_rounds = 0
         self._favored_rounds = 0
         self.broken: set[NodeAddress] = set()
         """The peers that this node cannot reach, or that cannot reach it."""
+        self.mtu_links: set[NodeAddress] = set()
+        """Those of them that lose only large packets."""
         self.is_excluded = False
         """Whether this node must not lead."""
 
@@ -70,6 +75,7 @@ class Reachability:
         await self._evaluate()
         own = self._reports.get(self._address, LinkReport())
         self._failures = dict.fromkeys(own.unreachable, MAX_FAILURES)
+        self._wrong_mtu = own.wrong_mtu
 
     async def run(self) -> None:
         """Keep `broken` and `is_excluded` current until canceled."""
@@ -98,7 +104,7 @@ class Reachability:
         self._unprobed = queue[PROBES_PER_ROUND:]
         return peers.intersection(queue[:PROBES_PER_ROUND])
 
-    def _count(self, failed: Set[NodeAddress]) -> None:
+    def _count(self, failed: Mapping[NodeAddress, LinkFailure]) -> None:
         """Count failures against leaders that are provably running, and against waiting nodes.
 
         A waiting node that has died thus stops counting for its side.
@@ -106,6 +112,9 @@ class Reachability:
         leaders, before = self._leaders(), self._failures
         waiting = waiting_nodes(leaders, self._reports)
         self._failures = {}
+        self._wrong_mtu = frozenset(
+            peer for peer, failure in failed.items() if failure is LinkFailure.LARGE_PACKETS
+        )
         for peer in failed:
             count, lease = before.get(peer, 0), leaders.get(peer)
             is_running = lease is not None and lease.age_s + self._leadership.silent_s < LEASE_S
@@ -119,7 +128,9 @@ class Reachability:
         if unreachable or self.broken:
             leases, generation = self._leadership.table.leases, self._leadership.generation
             can_lead = self._can_lead and initial_state(leases.values(), generation) is not None
-            report = LinkReport(unreachable, self._is_healthy(), can_lead)
+            report = LinkReport(
+                unreachable, self._is_healthy(), can_lead, self._wrong_mtu & unreachable
+            )
             await self._store.report_links(self._address, report)
         elif self._address in self._reports:
             await self._store.report_links(self._address, None)
@@ -127,8 +138,10 @@ class Reachability:
     async def _evaluate(self) -> None:
         self._reports = await self._store.link_reports(REPORT_TTL_S)
         before, self.broken = self.broken, broken_links(self._address, self._reports)
+        self.mtu_links = mtu_links(self._address, self._reports)
         for peer in self.broken - before:
-            logger.warning("link to a node is broken host=%s port=%d", *peer)
+            reason = "large packets are lost" if peer in self.mtu_links else "no connection"
+            logger.warning("link to a node is broken host=%s port=%d reason=%s", *peer, reason)
         self.is_excluded = self._decide_exclusion()
 
     def _decide_exclusion(self) -> bool:

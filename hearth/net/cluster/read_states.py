@@ -4,8 +4,9 @@ Only leaders with recent activity are asked, and a slow one costs a stale badge,
 """
 
 import asyncio
-from collections.abc import Iterable
+from collections.abc import Awaitable, Callable, Iterable
 from contextlib import suppress
+from typing import TypeVar
 
 from hearth.core.commits import decode_commit
 from hearth.core.errors import ApiError
@@ -16,9 +17,11 @@ from hearth.net.cluster.bus.records import Committed, read_entry, user_topic
 from hearth.net.cluster.bus.replicas import ReplicaFeed
 from hearth.net.cluster.bus.subscriber import Subscriber
 from hearth.net.cluster.router import Router
-from hearth.net.workers.connection import FrameKind
+from hearth.net.workers.connection import ONLY_MENTIONS, FrameKind
 from hearth.runtime.caches.read_states import ReadStateBuffer
 from hearth.runtime.runtime import Runtime
+
+T = TypeVar("T")
 
 RECENT_MS = 10_000
 """The age from which a message or read mark is assumed to be in SQL."""
@@ -36,8 +39,16 @@ class ClusterReadStates(ReadStateBuffer):
         self._runtime, self._router = runtime, router
         self._subscriber, self._replicas = subscriber, replicas
 
-    async def flush_user(self, user_id: int) -> None:
-        """Flush the read marks in the newest entry of a followed user's topic."""
+    async def read_flushed(self, user_id: int, read: Callable[[], Awaitable[T]]) -> T:
+        """Query at once, and again in the rare case that a leader has had something to flush."""
+        result, aggregate_ids = await asyncio.gather(read(), self._find_recent_marks(user_id))
+        if not aggregate_ids:
+            return result
+        await self._flush_leaders(aggregate_ids)
+        return await read()
+
+    async def _find_recent_marks(self, user_id: int) -> list[int]:
+        """Return the aggregates of the read marks in the last entry of a followed user's topic."""
         topic, entry = user_topic(user_id), None
         if (position := self._subscriber.position(topic)) is not None:
             with suppress(StorageUnavailableError):
@@ -50,16 +61,17 @@ class ClusterReadStates(ReadStateBuffer):
             for event in decode_commit(record.commit).events
             if isinstance(event, MessageAck) and event.version > since_ms
         ]
-        await self._flush_leaders(filter(None, aggregate_ids))
+        return [*filter(None, aggregate_ids)]
 
     async def flush_mentions(self, aggregate_ids: Iterable[int]) -> None:
         """Have the mentions in these aggregates' newest messages counted."""
         oldest = first_id(self._runtime.wall_ms() - RECENT_MS)
         replicas = filter(None, map(self._replicas.followed.get, aggregate_ids))
-        await self._flush_leaders(each.id for each in replicas if each.newest_message_id > oldest)
+        recent_ids = (each.id for each in replicas if each.newest_message_id > oldest)
+        await self._flush_leaders(recent_ids, ONLY_MENTIONS)
 
-    async def _flush_leaders(self, aggregate_ids: Iterable[int]) -> None:
+    async def _flush_leaders(self, aggregate_ids: Iterable[int], payload: bytes = b"") -> None:
         if links := {*filter(None, map(self._router.link_for, aggregate_ids))}:
-            flushes = (self._router.request(link, FrameKind.FLUSH) for link in links)
+            flushes = (self._router.request(link, FrameKind.FLUSH, payload) for link in links)
             with suppress(ApiError, TimeoutError):
                 await asyncio.wait_for(asyncio.gather(*flushes), FLUSH_TIMEOUT_S)

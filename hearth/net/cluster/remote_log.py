@@ -53,6 +53,9 @@ class RemoteLog(ChannelHeadCache):
     async def open_aggregate(self, aggregate_id: int, channel_ids: Iterable[int] = ()) -> None:
         """Do nothing: the heads arrive with the snapshot."""
 
+    def open_new_dm(self, channel_id: int) -> None:
+        """Do nothing: a worker leads no DM."""
+
     def close_aggregate(self, aggregate_id: int) -> None:
         """Do nothing: `prune` drops the heads."""
 
@@ -69,7 +72,7 @@ class RemoteLog(ChannelHeadCache):
         for head in heads:
             # The response isn't ordered with commits. It must not undo one, or validate a page.
             known = self._get(head.channel_id)
-            if not known.channel_id or known is before[head.channel_id]:
+            if not known.channel_id or known == before[head.channel_id]:
                 self.update_heads([replace(head, version=known.version)])
 
     async def page(

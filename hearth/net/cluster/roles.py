@@ -44,13 +44,13 @@ class RoleFilter:
         role = request.query.get("role") if first == "readyz" else _ROLE_BY_PATH.get(first)
         if first in ("gateway", "voice") and not self._accepts_websockets():
             return unavailable_response(request, ApiError(SHUTTING_DOWN))
-        if role not in ROLES:  # `rest` tells the caller of `/readyz` that a role is unknown.
-            return await self._rest.handle(request)
-        if role not in self._roles:
+        if role in ROLES and role not in self._roles:
             return unavailable_response(request, ApiError(OTHER_NODE))
-        if self._isolated.is_set():
-            return unavailable_response(request, ApiError(SHUTTING_DOWN))
-        return await self._rest.handle(request)
+        is_general_check = first == "readyz" and role is None
+        if self._isolated.is_set() and (role in ROLES or is_general_check):
+            obstacle = self._discovery.view.obstacle
+            return unavailable_response(request, ApiError(SHUTTING_DOWN), obstacle)
+        return await self._rest.handle(request)  # It tells `/readyz` callers of an unknown role.
 
     def upgrade(self, transport: asyncio.Transport, data: bytes) -> bool:
         """Begin a gateway connection if this node serves it; see `HttpApp.upgrade`."""
@@ -58,9 +58,12 @@ class RoleFilter:
         return serves and self._rest.upgrade(transport, data)
 
 
-def unavailable_response(request: web.BaseRequest, exc: ApiError) -> web.Response:
-    """Return the 503 that sends a client or a proxy to another node."""
-    body = encode({"status": ISOLATED_STATUS} if request.path == "/readyz" else exc.body)
+def unavailable_response(request: web.BaseRequest, exc: ApiError, reason: str = "") -> web.Response:
+    """Return the 503 that sends a client or a proxy to another node. `/readyz` adds `reason`."""
+    status = {"status": ISOLATED_STATUS}
+    if reason:
+        status["reason"] = reason
+    body = encode(status if request.path == "/readyz" else exc.body)
     headers = {"Content-Type": JSON, "Retry-After": str(RETRY_AFTER_S)}
     response = web.Response(status=503, body=body, headers=headers)
     response.force_close()

@@ -18,6 +18,9 @@ MAX_UNSENT_BYTES = 256 << 20
 CLOSE_TIMEOUT_S = 5.0
 """Time for the other side to read the last frames."""
 
+ONLY_MENTIONS = b"mentions"
+"""The payload of a FLUSH that needs no read states. Earlier versions ignore it."""
+
 
 class FrameKind(IntEnum):
     """The type of a frame."""

@@ -12,7 +12,7 @@ from hearth.core.errors import UNAUTHORIZED, ApiError
 from hearth.core.operations import OPERATIONS, Principal
 from hearth.net.cluster.channel_heads import handle_heads
 from hearth.net.gateway.connection import Gateway
-from hearth.net.workers.connection import FrameKind, RpcConnection
+from hearth.net.workers.connection import ONLY_MENTIONS, FrameKind, RpcConnection
 from hearth.net.workers.log_reads import handle_log_read
 from hearth.runtime import rpc
 from hearth.runtime.runtime import Runtime
@@ -83,7 +83,8 @@ class RpcService(ABC):
             case FrameKind.HEADS:
                 return await handle_heads(runtime.log, payload)
             case FrameKind.FLUSH:
-                await runtime.read_states.flush()
+                if payload != ONLY_MENTIONS:
+                    await runtime.read_states.flush()
                 await catch_up(runtime)
             case FrameKind.KEEP:
                 await runtime.blobs.touch(payload)

@@ -23,7 +23,9 @@ from hearth.core.cluster.ports import PartitionHost
 from hearth.core.cluster.status import STATUS_SOCKET, ClusterStatus
 from hearth.core.ports.errors import DatabaseUnavailableError, StorageOpenError
 from hearth.net.admin_server import AdminServer
+from hearth.net.cluster.addresses import AddressError, resolve_own_address
 from hearth.net.cluster.admin import AdminForwarder
+from hearth.net.cluster.directory import NodeDirectory
 from hearth.net.cluster.encryption import ClusterKey
 from hearth.net.cluster.leader_discovery import (
     AGENT_SOCKET,
@@ -61,21 +63,25 @@ logger = logging.getLogger(__name__)
 
 POLL_INTERVAL_S = 0.1
 
+RESOLVE_RETRY_DELAY_S = 1.0
+
 
 class NodeAgent:
     """The agent of a node whose workers listen at `url`. It implements `ClusterMembership`."""
 
     _membership: Membership
     """Set by `join`."""
+    address: NodeAddress
+    """Set by `join`."""
     lease: Lease
     """Set by `acquire_lease`."""
 
     def __init__(self, config: Config, url: str) -> None:
         cluster = config.cluster
-        assert cluster.address is not None
         assert cluster.key is not None
         self._config, self._data, self.url = config, config.server.data, url
-        self.name, self.address = node_name(cluster), parse_node_address(cluster.address)
+        self.name = node_name(cluster)
+        self._wait_reason = "it is starting"
         self.key = ClusterKey(cluster.key)
         self._main_loop, self._cluster_loop = asyncio.get_running_loop(), asyncio.new_event_loop()
         self._main_stack, self._cluster_stack = AsyncExitStack(), AsyncExitStack()
@@ -88,6 +94,7 @@ class NodeAgent:
         self.services.register(
             VOICE_SERVICE, lambda node: NodeVoiceBridge(self._data / VOICE_SOCKET)
         )
+        self._node = LocalNode(self.name, self.key, on_evicted=exit_agent)
         self.admin = AdminForwarder(self.services, self._remote_coordinator)
         self.tls: NodeTls | None = None
         if config.tls.names:
@@ -127,6 +134,13 @@ class NodeAgent:
             stack.push_async_callback(self.tls.close)
             await self.tls.open()
 
+    def describe_wait(self) -> str:
+        """Return what `join` is waiting for."""
+        gossip = self._node.gossip
+        if gossip is not None and gossip.rival is not None and not gossip.joined:
+            return "another node still has its cluster.name or cluster.address"
+        return self._wait_reason
+
     async def close(self) -> None:
         """Leave the cluster. The stores are closed already."""
         await self._main_stack.aclose()
@@ -134,6 +148,10 @@ class NodeAgent:
     async def status(self) -> ClusterStatus:
         """Return the state of all nodes."""
         return await self._call(self._collect_status())
+
+    def find_node_problems(self) -> set[str]:
+        """See `Membership.problems`."""
+        return self._membership.problems
 
     async def wait_until_serving(self) -> None:
         """Wait until a worker of this node serves clients."""
@@ -208,14 +226,21 @@ class NodeAgent:
 
     async def _join(self, rejoining: bool) -> None:
         config, stack = self._config, self._cluster_stack
+        self.address = await self._wait_for_address()
+        self._wait_reason = "PostgreSQL does not answer"
         store = await open_cluster_store(config)
         stack.push_async_callback(store.close)
         identity = SharedIdentity(config, self.key, store)
+        self._wait_reason = "it is checking the storage servers"
         await check_node(config, store, identity, self.health, rejoining=rejoining)
-        node = LocalNode(self.name, self.key, on_evicted=exit_agent)
-        seeds = [parse_node_address(seed) for seed in config.cluster.nodes]
-        await node.join(self.address, seeds or [self.address])
-        self._membership = Membership(config, node, store, identity, self.health, self._publish)
+        self._wait_reason = "it is looking for other nodes"
+        directory = NodeDirectory(self.name, self.address, store, config.cluster.nodes)
+        await directory.open()
+        await self._node.join(self.address, lambda: directory.seeds)
+        self._membership = Membership(
+            config, self._node, directory, store, identity, self.health, self._publish
+        )
+        self._workers.get_record = lambda: directory.own
         stack.push_async_callback(self._membership.leave)
         await self._membership.open()
         await self._workers.open()
@@ -224,6 +249,16 @@ class NodeAgent:
         status_server = await listen_unix(path, lambda: StatusProtocol(self._collect_status))
         stack.callback(unlink_socket, path)
         stack.callback(status_server.close)
+
+    async def _wait_for_address(self) -> NodeAddress:
+        """Resolve `cluster.address`. A new machine can start before DNS knows it."""
+        assert self._config.cluster.address is not None
+        while True:
+            try:
+                return (await resolve_own_address(self._config.cluster.address))[0]
+            except AddressError as error:
+                self._wait_reason = str(error)
+            await asyncio.sleep(RESOLVE_RETRY_DELAY_S)
 
     def _publish(self, view: ClusterView) -> None:
         self._workers.publish(view)
@@ -236,9 +271,3 @@ class NodeAgent:
 
 def node_name(cluster: ClusterConfig) -> str:
     return cluster.name or socket.gethostname()
-
-
-def parse_node_address(text: str) -> NodeAddress:
-    """Return an address such as `10.0.0.1:7000` or `[fd00::1]:7000`."""
-    host, _, port = text.rpartition(":")
-    return NodeAddress(host.removeprefix("[").removesuffix("]"), int(port))

@@ -49,8 +49,18 @@ class HealthMonitor:
             logger.warning("this node cannot take over; update it reason=%s", OUTDATED.reason)
         self.newer_migrations = newer
 
-    def check(self, database_silent_s: float, *, is_leader: bool, has_healthy_peer: bool) -> None:
-        """Update `reason` and `should_step_down`. Call this every `CHECK_INTERVAL_S`."""
+    def check(
+        self,
+        database_silent_s: float,
+        measured: Fault | None,
+        *,
+        is_leader: bool,
+        has_healthy_peer: bool,
+    ) -> None:
+        """Update `reason` and `should_step_down`. Call this every `CHECK_INTERVAL_S`.
+
+        `measured` is the verdict of `Fitness`.
+        """
         if database_silent_s > LEASE_S:
             fault = DATABASE_FAULT
         elif self.newer_migrations:
@@ -58,7 +68,7 @@ class HealthMonitor:
         elif free_bytes(self._data) < self._reserve_bytes * (1 if is_leader else FREE_SPACE_FACTOR):
             fault = Fault("disk full")
         else:
-            fault = self.find_engine_fault()
+            fault = self.find_engine_fault() or measured
         self.should_step_down = self._health.check(now(), fault, has_healthy_peer)
         if not self._ping_pending:
             self._ping_pending = True

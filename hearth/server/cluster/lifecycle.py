@@ -15,6 +15,7 @@ from hearth.runtime.partitions import LedPartitions
 from hearth.runtime.runtime import Runtime
 from hearth.server.bootstrap import open_runtime
 from hearth.server.cluster.agent import NodeAgent
+from hearth.server.cluster.alerts import watch_nodes
 from hearth.server.cluster.broker import share_counters
 from hearth.server.cluster.leader import NodeNetwork, open_leader_network
 from hearth.server.cluster.membership import restart_agent
@@ -170,6 +171,8 @@ class _Leader:
         self._services.start_maintenance(self._agent.status)
         self._agent.admin.local_handler = self._services.admin_calls
         self._runtime.tasks.start(self._start_https(), name="https")
+        alerts = watch_nodes(self._runtime, self._agent.find_node_problems)
+        self._runtime.tasks.start(alerts, name="node-alerts")
         self._runtime.tasks.start(self._announce_claim_link(), name="claim-link")
         logger.info("this node is now the coordinator")
 

@@ -27,7 +27,11 @@ async def serve_node(config: Config, claim: Callable[[str], None], worker: Worke
             worker.close_sockets()
         joining = agent.join(rejoining=bool(worker.running_peers))
         await serve_unavailable_during(
-            joining, config, worker, inf if worker.running_peers else LISTEN_DELAY_S
+            joining,
+            agent.describe_wait,
+            config,
+            worker,
+            inf if worker.running_peers else LISTEN_DELAY_S,
         )
         worker.close_sockets()
         worker.signal_ready()

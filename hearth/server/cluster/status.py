@@ -7,14 +7,14 @@ from typing import Any
 
 import msgspec
 
-from hearth.core.cluster.leases import LeaseState
-from hearth.core.cluster.nodes import NodeAddress
+from hearth.core.cluster.leases import LEASE_S, LeaseState
+from hearth.core.cluster.nodes import NodeAddress, NodeRecord
 from hearth.core.cluster.partitions import COORDINATOR_PARTITION, PARTITIONS
 from hearth.core.cluster.status import ClusterStatus, NodeLoad, NodeStatus
 from hearth.core.ports.errors import DatabaseUnavailableError
 from hearth.net.cluster.services import NodeServices
-from hearth.server.cluster.join import measure_clock_skew
 from hearth.server.cluster.membership import Membership
+from hearth.util.hosts import format_host_port
 
 LOAD_SERVICE, LOAD_TIMEOUT_S = "work", 4.0
 """The service that reports a node's `NodeLoad`, and its timeout."""
@@ -23,15 +23,24 @@ LOAD_SERVICE, LOAD_TIMEOUT_S = "work", 4.0
 async def collect_status(membership: Membership, services: NodeServices) -> ClusterStatus:
     """Return the state of the cluster, after asking all nodes and the database."""
     gossip, store = membership.gossip, membership.store
-    running = sorted(gossip.running, key=lambda peer: peer.name)
-    loads = await asyncio.gather(*(_fetch_load(services, peer.address) for peer in running))
+    records = _list_nodes(membership)
+    loads = await asyncio.gather(*(_fetch_load(services, address) for address in records))
     since, ahead_s, database = 0, 0.0, ""
     try:
         since = await store.leases.coordinator_since()
-        ahead_s = await measure_clock_skew(store)
+        ahead_s = (await store.read_clock()).ahead_s
     except DatabaseUnavailableError as error:
         database = str(error)
-    table, addresses = membership.leadership.table, {peer.address for peer in running}
+    table, gossiping = membership.leadership.table, gossip.running_addresses
+    # A wrong clock or a firewall silences gossip, but a record alone may be a dead node's.
+    addresses = gossiping | {at for at, load in zip(records, loads, strict=True) if load}
+    if not database:
+        addresses |= {
+            lease.holder.address
+            for lease in table.leases.values()
+            if lease.age_s < LEASE_S and lease.state is not LeaseState.REVOKED
+        }
+        addresses |= {address for address, record in records.items() if record.fault}
     leaders = {
         id: lease.holder.address
         for id, lease in table.leases.items()
@@ -42,14 +51,20 @@ async def collect_status(membership: Membership, services: NodeServices) -> Clus
     eligible = gossip.eligible_addresses
     nodes = [
         NodeStatus(
-            peer.name,
-            _format_address(peer.address),
-            has_lease=peer.address in leaders.values(),
-            able=peer.address in eligible,
+            record.name,
+            _format_address(address),
+            has_lease=address in leaders.values(),
+            able=address in eligible,
             work=load,
-            partitions=partitions[peer.address],
+            partitions=partitions[address],
+            gossips=address in gossiping,
+            fault=record.fault,
+            round_trips_s=record.round_trips_s,
+            ahead_s=record.ahead_s,
+            mtu_links=record.mtu_links,
         )
-        for peer, load in zip(running, loads, strict=True)
+        for (address, record), load in zip(records.items(), loads, strict=True)
+        if address in addresses
     ]
     return ClusterStatus(
         gossip.me.name,
@@ -61,9 +76,22 @@ async def collect_status(membership: Membership, services: NodeServices) -> Clus
         since=since,
         ahead_s=round(ahead_s, 1),
         database=database,
-        fault=membership.fault,
+        fault=membership.obstacle,
         leaderless=PARTITIONS - sum(node.partitions for node in nodes),
+        resolved={
+            text: [*map(_format_address, found)]
+            for text, found in membership.directory.configured.items()
+        },
     )
+
+
+def _list_nodes(membership: Membership) -> dict[NodeAddress, NodeRecord]:
+    """Return the nodes that gossip or the database knows, by name."""
+    gossip, directory = membership.gossip, membership.directory
+    records = {peer.address: NodeRecord(peer.name) for peer in gossip.running}
+    records |= directory.current_peers
+    records[gossip.me.address] = directory.own
+    return dict(sorted(records.items(), key=lambda entry: entry[1].name))
 
 
 async def _fetch_load(services: NodeServices, address: NodeAddress) -> NodeLoad | None:
@@ -95,5 +123,4 @@ class StatusProtocol(asyncio.Protocol):
 
 def _format_address(address: NodeAddress) -> str:
     """Format an address as it appears in the settings."""
-    host = f"[{address.host}]" if ":" in address.host else address.host
-    return f"{host}:{address.port}"
+    return format_host_port(*address)

@@ -49,6 +49,7 @@ class NodeVoice:
     def __init__(self, config: Config, services: WorkerServices, client: ClusterClient) -> None:
         self._config, self._services, self._client = config, services, client
         self._runtime = services.gateway.runtime
+        self._runtime.voice.region = client.identity.region or DEFAULT_REGION
         self._id = secrets.token_hex(8)
         self._proxy = VoiceProxy(self._runtime, self._connect_node, config.limits.scale)
         self._gateway: VoiceGateway | None = None
@@ -95,7 +96,7 @@ class NodeVoice:
             id=self._id,
             name=identity.name,
             address=identity.address,
-            region=identity.region or DEFAULT_REGION,
+            region=self._runtime.voice.region,
             cores=self._config.voice.processes or 1,
         )
         heartbeat = self._heartbeat = VoiceNodeHeartbeat(

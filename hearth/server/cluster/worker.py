@@ -3,14 +3,18 @@
 import asyncio
 import logging
 import os
+import signal
 from collections.abc import Callable
 from contextlib import AsyncExitStack
 from typing import cast
 
 from hearth.config import Config
+from hearth.core.cluster.health import ENVIRONMENT_FAULTS
+from hearth.core.cluster.nodes import NodeAddress
 from hearth.core.cluster.partitions import COORDINATOR_PARTITION
 from hearth.core.messages.log import MessageLog
 from hearth.core.operations import OPERATIONS
+from hearth.net.cluster.addresses import parse_node_address
 from hearth.net.cluster.client import POLL_INTERVAL_S, ClusterClient
 from hearth.net.cluster.encryption import ClusterKey
 from hearth.net.cluster.leader_discovery import AGENT_SOCKET, DiscoveryClient, WorkerLoad
@@ -20,7 +24,7 @@ from hearth.net.cluster.sessions.service import ClusterSessions
 from hearth.net.gateway.connection import Gateway
 from hearth.net.workers.call_recovery import BotCallRecovery
 from hearth.runtime.periodic import supervise
-from hearth.server.cluster.agent import node_name, parse_node_address
+from hearth.server.cluster.agent import node_name
 from hearth.server.cluster.broker import hold_broker, watch_lineage, worker_broker
 from hearth.server.cluster.bus_metrics import register_bus_metrics
 from hearth.server.cluster.not_ready import LISTEN_DELAY_S, serve_unavailable_during
@@ -72,6 +76,7 @@ async def serve_node_worker(
         start_sweeps(runtime, gateway, services.http, client.evict_idle)
         runtime.tasks.start(_monitor(client, discovery, gateway), name="watch")
         _register_metrics(services.metrics, client)
+        _register_measurements(services.metrics, discovery)
         sessions = await _start_sessions(gateway, client)
         # Up to here, signals kill the process immediately: it has no clients yet.
         stop = StopSignal(worker, worker_only=True)
@@ -122,13 +127,27 @@ async def _connect(
             on_waiting(address)
         worker.signal_ready()
 
+    client: ClusterClient | None = None
+
+    async def connect() -> ClusterClient:
+        nonlocal client
+        client = await _create_client(stack, config, worker, discovery)
+        await client.connect()
+        return client
+
+    def describe_wait() -> str:
+        if client is None or discovery.view.coordinator is None:
+            return discovery.view.obstacle or "no node with the jobs role leads yet"
+        return client.wait_reason
+
     soon = worker.replaces or discovery.view.coordinator is not None
-    opening = asyncio.ensure_future(_open_client(stack, config, worker, discovery))
-    await serve_unavailable_during(opening, config, worker, LISTEN_DELAY_S if soon else 0.0, wait)
+    delay_s = LISTEN_DELAY_S if soon else 0.0
+    opening = asyncio.ensure_future(connect())
+    await serve_unavailable_during(opening, describe_wait, config, worker, delay_s, wait)
     return opening.result()
 
 
-async def _open_client(
+async def _create_client(
     stack: AsyncExitStack, config: Config, worker: Worker, discovery: DiscoveryClient
 ) -> ClusterClient:
     cluster, data, changed = config.cluster, config.server.data, asyncio.Event()
@@ -137,10 +156,13 @@ async def _open_client(
     while discovery.view.coordinator is None:  # Until then, the node may lack the secret key.
         changed.clear()
         await changed.wait()
+    address = discovery.view.address or parse_node_address(cluster.address)
+    assert address is not None  # An agent that doesn't send it accepts no hostname.
+    _restart_if_moved(discovery, address)
     internal = (operation.name for operation in OPERATIONS.values() if not operation.path)
     identity = ProcessIdentity(
         node_name(cluster),
-        parse_node_address(cluster.address),
+        address,
         cluster.roles,
         cluster.region or "",
         worker.number,
@@ -152,8 +174,20 @@ async def _open_client(
     is_durable = config.storage.counters is not None
     client = ClusterClient(identity, discovery, data / LEADER_SOCKET, broker, is_durable=is_durable)
     stack.push_async_callback(client.close)
-    await client.connect()
     return client
+
+
+def _restart_if_moved(discovery: DiscoveryClient, address: NodeAddress) -> None:
+    """Make the supervisor replace this worker once its node has another address."""
+    has_moved = False
+
+    def check() -> None:
+        nonlocal has_moved
+        if not has_moved and discovery.view.address not in (None, address):
+            has_moved = True
+            os.kill(os.getpid(), signal.SIGTERM)
+
+    discovery.hooks.append(check)
 
 
 async def _monitor(client: ClusterClient, discovery: DiscoveryClient, gateway: Gateway) -> None:
@@ -161,7 +195,7 @@ async def _monitor(client: ClusterClient, discovery: DiscoveryClient, gateway: G
 
     async def check() -> None:
         await client.check_health()
-        discovery.report(WorkerLoad(len(gateway.sessions), client.lag_s))
+        discovery.report(WorkerLoad(len(gateway.sessions), client.lag_s, wants_record=True))
 
     await supervise("worker-health", check, POLL_INTERVAL_S)
 
@@ -184,6 +218,33 @@ async def _drain(client: ClusterClient, sessions: ClusterSessions, voice: NodeVo
         voice_moved = asyncio.ensure_future(asyncio.sleep(wait_s))
         await sessions.drain()
     await voice_moved
+
+
+def _register_measurements(metrics: Metrics, discovery: DiscoveryClient) -> None:
+    """Register the metrics for what this node's agent measures."""
+
+    def round_trips() -> dict[str, float]:
+        measured = discovery.record.round_trips_s
+        return {f'engine="{engine}"': seconds for engine, seconds in measured.items()}
+
+    def faults() -> dict[str, float]:
+        return {
+            f'cause="{cause}"': int(fault.reason == discovery.record.fault)
+            for cause, fault in ENVIRONMENT_FAULTS.items()
+        }
+
+    metrics.register_labeled("hearth_cluster_engine_round_trip_seconds", "gauge",
+                             "Shortest recent round-trip time to a storage engine.",
+                             round_trips)  # fmt: skip
+    metrics.register("hearth_cluster_clock_offset_seconds", "gauge",
+                     "How far this node's clock is ahead of the database's.",
+                     lambda: discovery.record.ahead_s or 0.0)  # fmt: skip
+    metrics.register("hearth_cluster_mtu_links", "gauge",
+                     "Broken links of this node that drop only large packets.",
+                     lambda: discovery.record.mtu_links)  # fmt: skip
+    metrics.register_labeled("hearth_cluster_node_fault", "gauge",
+                             "1 if this cause keeps the node from doing its work.",
+                             faults)  # fmt: skip
 
 
 def _register_metrics(metrics: Metrics, client: ClusterClient) -> None:

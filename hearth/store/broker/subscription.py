@@ -1,21 +1,23 @@
 """Subscriptions through Valkey's sharded pub/sub, with one connection per shard."""
 
 import asyncio
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from functools import partial
 from typing import Any
 
 from hearth.core.cluster.partitions import partition_of
-from hearth.core.ports.broker import Broker, OnEntry, Position, Topic
+from hearth.core.ports.broker import OnEntry, Position, Topic
 from hearth.core.ports.errors import StorageOpenError
 from hearth.store.broker.keys import BrokerKeys
-from hearth.store.cache.client import ValkeyClient
-from hearth.store.cache.connection import ValkeyConnection
+from hearth.store.cache.client import Script, ValkeyClient
+from hearth.store.cache.connection import Command, ValkeyConnection
 from hearth.store.cache.url import ValkeyHost
 from hearth.util.tasks import BackgroundTasks
 
 _TOPICS_PER_REQUEST = 500
+
+RunScript = Callable[[Sequence[Command], Script], Awaitable[list[Any]]]
 
 
 class _Shard:
@@ -36,34 +38,59 @@ class ValkeySubscription:
 
     def __init__(
         self,
-        broker: Broker,
+        read_positions: Callable[[Sequence[Topic], RunScript], Awaitable[list[Position]]],
         client: ValkeyClient,
         keys: BrokerKeys,
         on_entry: OnEntry,
         on_reset: Callable[[Sequence[Topic]], None],
     ) -> None:
-        self._broker, self._client, self._keys = broker, client, keys
+        self._read_positions, self._client, self._keys = read_positions, client, keys
         self._on_entry, self._on_reset = on_entry, on_reset
         self._shards: dict[ValkeyHost, _Shard] = {}
         self._connecting = asyncio.Lock()
         self._tasks = BackgroundTasks()
 
     async def subscribe(self, topics: Sequence[Topic]) -> list[Position]:
+        positions: dict[Topic, Position] = {}
         for start in range(0, len(topics), _TOPICS_PER_REQUEST):
             by_host: dict[ValkeyHost, dict[bytes, Topic]] = {}
             for topic in topics[start : start + _TOPICS_PER_REQUEST]:
                 channel = self._keys.stream(topic)
                 by_host.setdefault(await self._client.host_of(channel), {})[channel] = topic
-            for host, channels in by_host.items():
-                with self._client.reporting():
-                    shard = await self._connect(host, next(iter(channels.values())))
-                    new = [channel for channel in channels if channel not in shard.topics]
-                    shard.topics |= channels
-                    shard.unwanted.difference_update(channels)
-                    # One command each, because the channels of a command must share a slot.
-                    commands = [(b"SSUBSCRIBE", channel) for channel in new]
-                    await shard.connection.execute([*commands, (b"PING",)])
-        return await self._broker.positions(topics)
+            requests = [
+                self._read_positions([*channels.values()], partial(self._subscribe, host, channels))
+                for host, channels in by_host.items()
+            ]
+            found = await asyncio.gather(*requests)
+            for channels, in_shard in zip(by_host.values(), found, strict=True):
+                positions.update(zip(channels.values(), in_shard, strict=True))
+        return [positions[topic] for topic in topics]
+
+    async def _subscribe(
+        self,
+        host: ValkeyHost,
+        channels: dict[bytes, Topic],
+        calls: Sequence[Command],
+        script: Script,
+    ) -> list[Any]:
+        """Subscribe, and then run a script, in one round trip.
+
+        Both use the same connection, so no entry can fall between a position and the subscription.
+        """
+        client = self._client
+        with client.reporting():
+            shard = await self._connect(host, next(iter(channels.values())))
+            # One command each, because the channels of a command must share a slot.
+            commands = [(b"SSUBSCRIBE", each) for each in channels if each not in shard.topics]
+            shard.topics |= channels
+            shard.unwanted.difference_update(channels)
+            running = client.execute_on(shard.connection, calls, script)
+            if commands:
+                subscribing = shard.connection.execute([*commands, (b"PING",)])
+                _, replies = await asyncio.gather(subscribing, running)
+            else:
+                replies = await running
+        return replies or await client.execute(calls, script)
 
     def unsubscribe(self, topics: Sequence[Topic]) -> None:
         for channel in map(self._keys.stream, topics):
@@ -87,8 +114,8 @@ class ValkeySubscription:
             async with self._connecting:
                 if host not in self._shards:
                     canary = Topic("canary", partition_of(topic.id))
-                    [position] = await self._broker.positions([canary])
-                    connection = await self._client.connect(host)
+                    [position] = await self._read_positions([canary], self._client.execute)
+                    connection = await self._client.connect(host, protocol=3)
                     shard = _Shard(connection, canary, position)
                     connection.on_push = partial(self._on_push, shard)
                     connection.on_close = partial(self._on_close, shard)
@@ -109,7 +136,7 @@ class ValkeySubscription:
     async def _check(self, shard: _Shard) -> None:
         with self._client.reporting():
             await shard.connection.execute([(b"PING",)])
-        [position] = await self._broker.positions([shard.canary])
+        [position] = await self._read_positions([shard.canary], self._client.execute)
         host = await self._client.host_of(self._keys.stream(shard.canary))
         if position != shard.canary_position or host != shard.connection.host:
             await shard.connection.close()

@@ -16,7 +16,7 @@ from hearth.core.ports.broker import (
 from hearth.core.ports.cache import CacheEntry
 from hearth.store.broker import scripts
 from hearth.store.broker.keys import BrokerKeys
-from hearth.store.broker.subscription import ValkeySubscription
+from hearth.store.broker.subscription import RunScript, ValkeySubscription
 from hearth.store.cache.client import ValkeyClient
 from hearth.store.cache.connection import Command
 from hearth.store.cache.url import ValkeyOptions
@@ -64,14 +64,16 @@ class ValkeyBroker:
         positions: list[Position] = []
         for start in range(0, len(topics), _TOPICS_PER_REQUEST):
             batch = topics[start : start + _TOPICS_PER_REQUEST]
-            groups = await self._group_by_slot(batch)
-            calls: list[Command] = []
-            for indexes in groups.values():
-                keys = [key for i in indexes for key in self._keys.head_and_stream(batch[i])]
-                calls.append((len(keys), *keys, _new_generation()))
-            replies = await self._client.execute(calls, scripts.POSITIONS)
-            positions += _parse_positions(groups, replies)
+            positions += await self._read_positions(batch, self._client.execute)
         return positions
+
+    async def _read_positions(self, topics: Sequence[Topic], run: RunScript) -> list[Position]:
+        groups = await self._group_by_slot(topics)
+        calls: list[Command] = []
+        for indexes in groups.values():
+            keys = [key for i in indexes for key in self._keys.head_and_stream(topics[i])]
+            calls.append((len(keys), *keys, _new_generation()))
+        return _parse_positions(groups, await run(calls, scripts.POSITIONS))
 
     async def read(self, topic: Topic, after: Position, limit: int = 256) -> list[bytes] | None:
         head, stream = self._keys.head_and_stream(topic)
@@ -86,7 +88,9 @@ class ValkeyBroker:
     def subscription(
         self, on_entry: OnEntry, on_reset: Callable[[Sequence[Topic]], None]
     ) -> ValkeySubscription:
-        created = ValkeySubscription(self, self._client, self._keys, on_entry, on_reset)
+        created = ValkeySubscription(
+            self._read_positions, self._client, self._keys, on_entry, on_reset
+        )
         self._subscriptions.append(created)
         return created
 

@@ -82,6 +82,21 @@ class ValkeyClient:
             self._health.succeeded()
         return replies
 
+    async def execute_on(
+        self, connection: ValkeyConnection, calls: Sequence[Command], script: Script
+    ) -> list[Any] | None:
+        """Run a script behind the earlier commands of a connection from `connect`.
+
+        Return None if that fails in a way that `execute` can repair or explain.
+        """
+        primary = self._primaries.get(connection.host)
+        if primary is None or primary.info.get("run_id") != connection.info.get("run_id"):
+            return None
+        commands = [(b"EVALSHA", script.sha, *call, self._run_ids[primary]) for call in calls]
+        with self.reporting():
+            replies = await connection.execute(commands, may_fail=True)
+        return None if any(isinstance(reply, ResponseError) for reply in replies) else replies
+
     async def scan(self, pattern: str) -> AsyncIterator[tuple[list[bytes], list[bytes | None]]]:
         """Yield the matching keys of all shards with their values, in batches."""
         await self.is_cluster()
@@ -99,9 +114,9 @@ class ValkeyClient:
         with self.reporting():
             return (await self._route(key)).host
 
-    async def connect(self, host: ValkeyHost) -> ValkeyConnection:
+    async def connect(self, host: ValkeyHost, protocol: int = 2) -> ValkeyConnection:
         """Open a separate connection. Raises `StorageOpenError`."""
-        connection = ValkeyConnection(self._servers, host)
+        connection = ValkeyConnection(self._servers, host, protocol)
         try:
             await connection.open()
         except BaseException:

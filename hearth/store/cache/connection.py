@@ -1,9 +1,10 @@
 """Connections to Valkey or Redis, and discovery of the primary."""
 
 import asyncio
+import logging
 from collections import deque
 from collections.abc import Callable, Sequence
-from typing import Any
+from typing import Any, NamedTuple
 
 from redis import exceptions
 from redis.asyncio import Connection, SSLConnection
@@ -33,24 +34,37 @@ _RETRY_ERRORS = exceptions.AskError, exceptions.TryAgainError, exceptions.NoScri
 
 _PUSHES = b"smessage", b"ssubscribe", b"sunsubscribe"
 
+_ANSWERED_BY_PUSH = b"SSUBSCRIBE", b"SUNSUBSCRIBE"
+
 Command = tuple[str | bytes | int, ...]
+
+logging.getLogger("push_response").setLevel(logging.INFO)  # It would log every event.
+
+
+class _Request(NamedTuple):
+    """A pipeline in flight, which is done once it has `size` replies."""
+
+    done: asyncio.Future[None]
+    replies: list[Any]
+    size: int
+    returned_errors: tuple[type[Exception], ...]
 
 
 class ValkeyConnection:
     """A pipelined connection that is safe for concurrent use. Any error closes it for good.
 
-    Methods raise `StorageUnreachableError`, or `StorageOpenError` for a misconfiguration.
+    Methods raise `StorageUnreachableError`, or `StorageOpenError` for a misconfiguration. Only
+    `protocol` 3 lets a subscriber run scripts.
     """
 
-    def __init__(self, servers: ValkeyOptions, host: ValkeyHost) -> None:
+    def __init__(self, servers: ValkeyOptions, host: ValkeyHost, protocol: int = 2) -> None:
         self.host = host
         self.info: dict[str, str] = {}
         """The parsed INFO response."""
         self.on_push: Callable[[list[Any]], None] | None = None
         """Receives pub/sub messages and confirmations. Setting it makes this a subscriber."""
         self.on_close: Callable[[], None] = lambda: None
-        self._pending: deque[tuple[asyncio.Future[None], list[Any], int]] = deque()
-        """For each request in flight: its future, the replies so far, and their final number."""
+        self._pending = deque[_Request]()
         self._reader: asyncio.Task[None] | None = None
         self._error: Exception | None = None
         options: dict[str, Any] = {
@@ -59,7 +73,7 @@ class ValkeyConnection:
             "db": servers.database,
             "username": servers.user,
             "password": servers.password,
-            "protocol": 2,
+            "protocol": protocol,
             "socket_timeout": None,
         }
         self._raw: Any = (
@@ -97,19 +111,25 @@ class ValkeyConnection:
         if fault := check_server_info(self.info):
             raise StorageOpenError(f"{self.host} {fault} in {_SETTING}.")
 
-    async def execute(self, commands: Sequence[Command]) -> list[Any]:
-        """Pipeline commands, and return their replies. Redirects are returned, not raised.
+    async def execute(self, commands: Sequence[Command], *, may_fail: bool = False) -> list[Any]:
+        """Send commands before the first suspension, and return their replies.
 
-        A subscriber must end each pipeline with PING, which is the only command with a reply.
+        Redirects are returned instead of raised, except to a subscriber. With `may_fail`, all error
+        replies are. Subscribing and unsubscribing have no reply, so end such a pipeline with PING.
         """
         raw, loop = self._raw, asyncio.get_running_loop()
         replies: list[Any] = []
-        count = len(commands) if self.on_push is None else 1
+        count, returned_errors = len(commands), _RETRY_ERRORS
+        if self.on_push is not None:
+            count -= sum(command[0] in _ANSWERED_BY_PUSH for command in commands)
+            returned_errors = ()
+        if may_fail:
+            returned_errors = (exceptions.ResponseError,)
         # The library would reconnect silently, possibly to a server that has lost its data.
         if self.is_open:
             packed = raw.pack_commands(commands)
             done: asyncio.Future[None] = loop.create_future()
-            self._pending.append((done, replies, count))
+            self._pending.append(_Request(done, replies, count, returned_errors))
             try:
                 async with asyncio.timeout(REQUEST_TIMEOUT_S):
                     await raw.send_packed_command(packed, check_health=False)
@@ -125,7 +145,7 @@ class ValkeyConnection:
         if self._error is not None:
             return
         self._error = error or ConnectionError("connection closed")
-        for done, _, _ in self._pending:
+        for done, *_ in self._pending:
             if not done.done():
                 done.set_result(None)
         if self._reader is not None and self._reader is not asyncio.current_task():
@@ -137,15 +157,15 @@ class ValkeyConnection:
         try:
             while True:
                 try:
-                    reply: Any = await self._raw.read_response()
-                except _RETRY_ERRORS as redirect:
-                    if self.on_push is not None:
+                    reply: Any = await self._raw.read_response(push_request=True)
+                except exceptions.ResponseError as error:
+                    if not self._pending or not isinstance(error, self._pending[0].returned_errors):
                         raise
-                    reply = redirect
-                if self.on_push is not None and reply[0] in _PUSHES:
+                    reply = error
+                if self.on_push is not None and _is_push(reply):
                     self.on_push(reply)
                     continue
-                done, replies, count = self._pending[0]
+                done, replies, count, _ = self._pending[0]
                 replies.append(reply)
                 if len(replies) == count:
                     self._pending.popleft()
@@ -169,6 +189,11 @@ class ValkeyConnection:
         reason = str(error).partition(", with args")[0].rstrip(".") or "no answer in time"
         text = f"{self.host} cannot be used: {reason}."
         return StorageUnreachableError(text, "counters", classify(error))
+
+
+def _is_push(reply: Any) -> bool:
+    # If hiredis is installed, the driver returns a subclass.
+    return isinstance(reply, list) and reply[0] in _PUSHES
 
 
 def classify(error: Exception) -> FailureKind:

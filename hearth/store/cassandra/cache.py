@@ -1,6 +1,7 @@
 """Values that are loaded from Cassandra before the calls that need them."""
 
 import time
+from collections import OrderedDict
 from collections.abc import Container
 from typing import Generic, TypeVar
 
@@ -15,6 +16,8 @@ PRELOAD_TTL_S = 60.0
 
 MAX_PRELOADS = 50_000
 """Above this number, the oldest preloads expire early."""
+
+MAX_RECENT_NONCES = 25_000
 
 
 class Slot(Struct, Generic[V]):
@@ -62,3 +65,25 @@ class Preloads(Generic[K, V]):
         """Drop the slots of all other partitions."""
         for key in [key for key, slot in self._slots.items() if slot.partition not in partitions]:
             del self._slots[key]
+
+
+class RecentNonces:
+    """Has the nonce of every message above a floor, so that a new nonce needs no query."""
+
+    def __init__(self) -> None:
+        self._ids = OrderedDict[bytes, int]()
+        self._floor = 0
+
+    def raise_floor(self, id: int) -> None:
+        """Note that messages up to an ID may have nonces that aren't here."""
+        self._floor = max(self._floor, id)
+
+    def add(self, key: bytes, id: int) -> None:
+        """Remember a committed nonce."""
+        self._ids[key] = max(id, self._ids.pop(key, 0))
+        if len(self._ids) > MAX_RECENT_NONCES:
+            self.raise_floor(self._ids.popitem(last=False)[1])
+
+    def may_have(self, key: bytes, above_id: int) -> bool:
+        """Return False only if no message above an ID has a nonce."""
+        return above_id < self._floor or key in self._ids

@@ -154,6 +154,7 @@ class ChannelEdit:
                 state.records.damaged.discard((head.channel_id, id))
         for nonce, value in self._nonces.items():
             state.nonces.update(nonce, value)
+            state.recent_nonces.add(nonce, value[0])
         for bucket in self._author_buckets:
             state.cache.put(("author", bucket), True)
 

@@ -78,6 +78,13 @@ class Heads:
             rows = await self._queries.select(_HEADS, partition_of(aggregate_id), aggregate_id)
             self._replace_copies(channel_ids, _decode_heads(aggregate_id, rows))
 
+    def hold_new(self, dm_id: int) -> None:
+        """Like `hold`, for a led DM that has no stored head."""
+        if partition_of(dm_id) in self._partitions:
+            self._channel_ids.setdefault(dm_id, [])
+            self._expires_at.pop(dm_id, None)
+            self._add(Head(dm_id, dm_id))
+
     def release(self, aggregate_id: int) -> None:
         """Let `expire` close an aggregate. A batch may still be using it."""
         if aggregate_id in self._channel_ids:

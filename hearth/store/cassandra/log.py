@@ -123,7 +123,9 @@ class CassandraLog:
 
     async def open_partitions(self, grants: Sequence[PartitionGrant]) -> None:
         """Take partitions over. Their last batches are applied without telling subscribers."""
-        await self._wal.open([grant.partition for grant in grants])
+        partitions = [grant.partition for grant in grants]
+        await self._wal.open(partitions)
+        self._state.inherit(self._wal.partitions.keys() & partitions)
 
     async def close_partitions(self, partitions: Collection[int]) -> None:
         """Commit what is queued, then release partitions."""
@@ -200,6 +202,9 @@ class CassandraLog:
     async def open_aggregate(self, aggregate_id: int, channel_ids: Iterable[int] = ()) -> None:
         await self._heads.hold(aggregate_id, channel_ids)
 
+    def open_new_dm(self, channel_id: int) -> None:
+        self._heads.hold_new(channel_id)
+
     def close_aggregate(self, aggregate_id: int) -> None:
         self._heads.release(aggregate_id)
 
@@ -261,6 +266,9 @@ class CassandraLog:
 
     def get_many(self, places: Sequence[tuple[int, int]]) -> list[bytes]:
         return [record for place in places if (record := self.get(*place)) is not None]
+
+    def may_have_nonce(self, key: bytes, above_id: int) -> bool:
+        return self._state.recent_nonces.may_have(key, above_id)
 
     def find_nonce(self, key: bytes, wall_ms: int) -> int | None:
         found = self._state.nonces.get(key)

@@ -1,9 +1,9 @@
 """The in-memory state that a Cassandra log's reads fill and its commits update."""
 
-from collections.abc import Container
+from collections.abc import Container, Iterable
 
 from hearth.core.caches import ByteCache
-from hearth.store.cassandra.cache import Preloads
+from hearth.store.cassandra.cache import Preloads, RecentNonces
 from hearth.store.cassandra.heads import Heads
 from hearth.store.cassandra.id_index import IdIndex
 from hearth.store.cassandra.journal import Journals
@@ -26,6 +26,13 @@ class LogState:
         self.preloaded = Preloads[tuple[int, int], bytes | None]()
         self.nonces = Preloads[bytes, tuple[int, int]]()
         """The message ID of each nonce, and when it expires."""
+        self.recent_nonces = RecentNonces()
+        self.inherit(wal.partitions)
+
+    def inherit(self, partitions: Iterable[int]) -> None:
+        """Note what earlier writers have stored in partitions that were just opened."""
+        for partition in partitions:
+            self.recent_nonces.raise_floor(self.wal.partitions[partition].checkpoint.max_id)
 
     def expire(self, in_use: Container[int]) -> None:
         """Free what nobody needs anymore. `in_use` are the aggregates that are being written."""

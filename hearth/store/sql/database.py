@@ -4,8 +4,10 @@ import asyncio
 import os
 import sys
 import threading
+import time
+from collections import deque
 from collections.abc import AsyncGenerator, Callable, Iterable, Mapping, Sequence, Set
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import AbstractContextManager, asynccontextmanager, suppress
 from enum import Enum, auto
 from pathlib import Path
@@ -23,6 +25,12 @@ Value = int | str | bytes | None
 """A value in a column or parameter."""
 
 Row = Sequence[Any]
+
+Deferred = Callable[[], T]
+"""Returns the result of a requested read. Call it before the transaction ends, or not at all.
+
+Reads that are requested before any of them is called share a round trip.
+"""
 
 
 class Cascade(NamedTuple):
@@ -44,8 +52,6 @@ class CommitInDoubtError(Exception):
         super().__init__(n)
         self.n = n
         self.cause = cause
-        self.result: Any = None
-        """The return value of the transaction's function."""
 
 
 class DeadlockError(DatabaseUnavailableError):
@@ -65,8 +71,16 @@ class SqlConnection(Protocol):
         """The hidden column that identifies a row of any table within one statement."""
         ...
 
+    @property
+    def is_shareable(self) -> bool:
+        """Whether another write may join the open transaction."""
+        ...
+
     def execute(self, sql: str, parameters: Sequence[Value] = ()) -> None:
-        """Run a statement that returns no rows."""
+        """Run a statement that returns no rows.
+
+        In a transaction, it may wait for the next read or the commit, which then raises its error.
+        """
         ...
 
     def one(self, sql: str, parameters: Sequence[Value] = ()) -> Row | None:
@@ -84,6 +98,20 @@ class SqlConnection(Protocol):
 
         `source` begins with FROM. No column may contain bytes. `SqliteConnection.bulk` says why.
         """
+        ...
+
+    def request_one(self, sql: str, parameters: Sequence[Value] = ()) -> Deferred[Row | None]:
+        """Like `one`, but see `Deferred`."""
+        ...
+
+    def request_all(self, sql: str, parameters: Sequence[Value] = ()) -> Deferred[list[Row]]:
+        """Like `all`, but see `Deferred`."""
+        ...
+
+    def request_bulk(
+        self, columns: Sequence[str], source: str, parameters: Sequence[Value] = ()
+    ) -> Deferred[list[list[Any]]]:
+        """Like `bulk`, but see `Deferred`."""
         ...
 
     def in_condition(self, column: str, values: Iterable[int]) -> tuple[str, Value]:
@@ -214,6 +242,9 @@ class SqlSnapshot(Protocol):
 PendingRead = tuple[Callable[[SqlConnection], Any], "asyncio.Future[Any]"]
 """A read function and the future for its result."""
 
+PendingQuery = tuple[Callable[[SqlConnection], Deferred[Any]], "asyncio.Future[Any]"]
+"""The same for a function that only requests its reads."""
+
 BatchLoader = Callable[[SqlConnection, list[K]], Mapping[K, T]]
 """A function that loads the values for several keys."""
 
@@ -230,7 +261,13 @@ MAX_CONSISTENT_BATCH_KEYS = 16
 """The limit for consistent reads, where each key has many rows and waits for the whole batch."""
 
 READS_PER_TASK = 16
-"""Reads that a thread runs before returning their results."""
+"""Reads that a thread runs before returning their results. It also takes as many queries."""
+
+MAX_GROUP_WRITES = 64
+"""Maximum writes that share a transaction."""
+
+MAX_GROUP_AGE_S = 0.05
+"""An older transaction takes no further write, because the first ones wait and hold their locks."""
 
 MAX_DEADLOCK_RETRIES = 3
 
@@ -243,6 +280,16 @@ class TransactionMode(Enum):
     AUTOCOMMIT = auto()  # read in autocommit mode
     READ = auto()  # read from one snapshot
     WRITE = auto()
+
+
+class _Write:
+    """A queued write."""
+
+    def __init__(self, fn: Callable[[SqlConnection], Any]) -> None:
+        self.fn = fn
+        self.result: Any = None
+        self.deadlocks = 0
+        self.done = Future[CommitInDoubtError | None]()
 
 
 class Database:
@@ -274,13 +321,18 @@ class Database:
             if (translated := engine.translate_error(error)) is error:
                 raise
             raise translated from error
-        writing, *reading = self._connections
+        self._writing, *reading = self._connections
         self._writer = self._reader = ThreadPoolExecutor(
             1, "sql-write", _lower_priority, (niceness,)
         )
-        self._write_pool = self._read_pool = _create_pool([writing])
+        self._read_pool = _create_pool(reading or [self._writing])
+        self._pending_writes = deque[_Write]()
         self._pending_reads: list[PendingRead] = []
         """Reads to dispatch on the next event loop iteration."""
+        self._pending_queries: list[PendingQuery] = []
+        """The same for `query`."""
+        self._ready_queries = deque[PendingQuery]()
+        """Dispatched queries. The next free thread takes them, whenever they were dispatched."""
         self._pending_keys: dict[BatchLoader[Any, Any], list[PendingKey]] = {}
         """The same for `read_batched`. Keys accumulate while all threads are busy."""
         self._long_keys: dict[BatchLoader[Any, Any], list[PendingKey]] = {}
@@ -291,26 +343,31 @@ class Database:
         """Idle reader threads. Negative while reads are queued."""
         if reading:
             self._reader = ThreadPoolExecutor(len(reading), "sql-read")
-            self._read_pool = _create_pool(reading)
 
-    async def write(self, fn: Callable[[SqlConnection], T]) -> T:
+    async def write(self, fn: Callable[[SqlConnection], T], *, is_idempotent: bool = False) -> T:
         """Return the result of `fn` once its transaction is durable. Writes run in order.
 
-        A canceled caller does not learn whether the transaction succeeded. After a deadlock with
-        another leader, `fn` runs again.
+        A canceled caller does not learn whether the transaction succeeded. Queued writes may share
+        a transaction. If that fails, or deadlocks with another leader, `fn` runs again.
+
+        After a lost connection, the call waits until the database can say whether it committed. An
+        idempotent write fails at once instead, although it may have been saved.
         """
+        write = _Write(fn)
+        self._pending_writes.append(write)
         try:
-            return await asyncio.wrap_future(self._writer.submit(self._run_write, fn))
-        except CommitInDoubtError as doubt:
-            if await self._was_committed(doubt.n):
-                return doubt.result
+            self._writer.submit(self._run_next_write)
+        except RuntimeError:  # The executor has shut down, but may still be finishing its queue.
+            if write.done.cancel():
+                raise
+        doubt = await asyncio.wrap_future(write.done)
+        if doubt is not None and (is_idempotent or not await self._was_committed(doubt.n)):
             raise self._engine.translate_error(doubt.cause) from doubt
+        return write.result
 
     async def maintain(self, fn: Callable[[SqlConnection], None]) -> None:
         """Run `fn` on the writing connection, between two transactions."""
-        await asyncio.wrap_future(
-            self._writer.submit(self._run, self._write_pool, fn, TransactionMode.AUTOCOMMIT)
-        )
+        await self._run_between_writes(fn)
 
     async def read(self, fn: Callable[[SqlConnection], T], *, consistent: bool = False) -> T:
         """Return the result of `fn`, which sees everything written before this call.
@@ -318,12 +375,16 @@ class Database:
         With `consistent` all its statements see the same state of the data.
         """
         if consistent:
-            return await asyncio.wrap_future(
-                self._reader.submit(self._run, self._read_pool, fn, TransactionMode.READ)
-            )
+            return await asyncio.wrap_future(self._reader.submit(self._run_consistent, fn))
         # Every statement may wait for the GIL, so skip BEGIN unless it is needed.
         future = self._schedule_read()
         self._pending_reads.append((fn, future))
+        return await future
+
+    async def query(self, fn: Callable[[SqlConnection], Deferred[T]]) -> T:
+        """Like `read`, but `fn` only requests its reads, so concurrent calls share a round trip."""
+        future = self._schedule_read()
+        self._pending_queries.append((fn, future))
         return await future
 
     async def read_batched(
@@ -391,8 +452,10 @@ class Database:
                 reads += (_batch_read(loop, fn, keys) for keys in batches(pending, MAX_BATCH_KEYS))
         while self._long_keys and self._free_long_reads > 0:
             self._submit_long_read(loop)
-        for batch in batches(reads, READS_PER_TASK):
-            self._submit(loop, batch, TransactionMode.AUTOCOMMIT)
+        queries, self._pending_queries = self._pending_queries, []
+        self._ready_queries.extend(queries)
+        for start in range(0, max(len(reads), len(queries)), READS_PER_TASK):
+            self._submit(loop, reads[start : start + READS_PER_TASK], TransactionMode.AUTOCOMMIT)
 
     def _submit_long_read(self, loop: asyncio.AbstractEventLoop) -> None:
         """Submit one batch. Loaders take turns, because hundreds of guilds can be waiting."""
@@ -409,20 +472,37 @@ class Database:
         try:
             self._reader.submit(self._run_reads, loop, reads, mode)
         except RuntimeError as closed:
-            _resolve([(future, None, closed) for _, future in reads])
+            _resolve([(future, None, closed) for _, future in (*reads, *self._take_queries())])
         else:
             self._free_threads -= 1
             self._free_long_reads -= mode is TransactionMode.READ
+
+    def _take_queries(self) -> list[PendingQuery]:
+        queries: list[PendingQuery] = []
+        with suppress(IndexError):  # Other threads take from the same queue.
+            while len(queries) < READS_PER_TASK:
+                queries.append(self._ready_queries.popleft())
+        return queries
 
     def _run_reads(
         self, loop: asyncio.AbstractEventLoop, reads: Sequence[PendingRead], mode: TransactionMode
     ) -> None:
         outcomes: list[ReadOutcome] = []
-        for fn, future in reads:
-            try:
-                outcomes.append((future, self._run(self._read_pool, fn, mode), None))
-            except Exception as error:  # noqa: BLE001
-                outcomes.append((future, None, error))
+        connection = self._read_pool.get()  # Never waits: there is a connection for each thread.
+        try:
+            if mode is TransactionMode.AUTOCOMMIT:
+                # The first statement that is sent takes these requests along.
+                requested = [(_request(fn, connection), done) for fn, done in self._take_queries()]
+                reads = [*reads, *requested]
+            for fn, future in reads:
+                try:
+                    outcomes.append(
+                        (future, self._run(connection, fn, mode, self._read_health), None)
+                    )
+                except Exception as error:  # noqa: BLE001
+                    outcomes.append((future, None, error))
+        finally:
+            self._read_pool.put(connection)
         loop.call_soon_threadsafe(self._on_reads_done, loop, outcomes, mode)
 
     def _on_reads_done(
@@ -446,36 +526,82 @@ class Database:
         """Wait for the outcome of an in-doubt commit. Return False if closed first."""
         while True:
             try:
-                query = self._writer.submit(
-                    self._run,
-                    self._write_pool,
-                    lambda c: c.was_committed(n),
-                    TransactionMode.AUTOCOMMIT,
-                )
-                return await asyncio.wrap_future(query)
+                return await self._run_between_writes(lambda c: c.was_committed(n))
             except DatabaseUnavailableError:
                 await asyncio.sleep(_IN_DOUBT_POLL_INTERVAL_S)
             except RuntimeError:  # The executor has shut down.
                 return False
 
-    def _run_write(self, fn: Callable[[SqlConnection], T]) -> T:
-        # Retrying in the writer thread keeps later writes from overtaking this one.
-        for _ in range(MAX_DEADLOCK_RETRIES):
-            with suppress(DeadlockError):
-                return self._run(self._write_pool, fn, TransactionMode.WRITE)
-        return self._run(self._write_pool, fn, TransactionMode.WRITE)
+    async def _run_between_writes(self, fn: Callable[[SqlConnection], T]) -> T:
+        health = StoreHealth()  # Maintenance reports its own failures.
+        return await asyncio.wrap_future(
+            self._writer.submit(self._run, self._writing, fn, TransactionMode.AUTOCOMMIT, health)
+        )
+
+    def _run_consistent(self, fn: Callable[[SqlConnection], T]) -> T:
+        connection = self._read_pool.get()
+        try:
+            return self._run(connection, fn, TransactionMode.READ, self._read_health)
+        finally:
+            self._read_pool.put(connection)
+
+    def _take_write(self) -> list[_Write]:
+        """Return the first queued write that isn't canceled, if there is one."""
+        while self._pending_writes:
+            write = self._pending_writes.popleft()
+            if write.done.set_running_or_notify_cancel():
+                return [write]
+        return []
+
+    def _run_next_write(self) -> None:
+        if group := self._take_write():
+            self._commit_group(group, can_grow=True)
+
+    def _commit_group(self, group: list[_Write], *, can_grow: bool = False) -> None:
+        """Run writes in one transaction, and resolve them. With `can_grow`, queued ones join."""
+
+        def run(connection: SqlConnection) -> None:
+            deadline = time.monotonic() + MAX_GROUP_AGE_S
+            for write in group:  # This includes the writes that join.
+                write.result = write.fn(connection)
+                has_room = len(group) < MAX_GROUP_WRITES and time.monotonic() < deadline
+                if can_grow and has_room and connection.is_shareable:
+                    group.extend(self._take_write())
+
+        doubt = None
+        try:
+            self._run(self._writing, run, TransactionMode.WRITE, self._write_health)
+        except CommitInDoubtError as error:
+            doubt = error
+        except BaseException as error:  # noqa: BLE001 - the caller gets it
+            # Retrying in the writer thread keeps later writes from overtaking these.
+            self._retry_group(group, error)
+            return
+        for write in group:
+            write.done.set_result(doubt)
+
+    def _retry_group(self, group: list[_Write], error: BaseException) -> None:
+        """Split a group that was rolled back, until the write that fails is alone."""
+        first = group[0]
+        if len(group) > 1:
+            # Halving finds it sooner, but would wait for a timeout at each step.
+            size = 1 if isinstance(error, DatabaseUnavailableError) else (len(group) + 1) // 2
+            for part in batches(group, size):
+                self._commit_group([*part])
+        elif isinstance(error, DeadlockError) and first.deadlocks < MAX_DEADLOCK_RETRIES:
+            first.deadlocks += 1
+            self._commit_group(group)
+        else:
+            first.done.set_exception(error)
 
     def _run(
         self,
-        pool: "SimpleQueue[SqlConnection]",
+        connection: SqlConnection,
         fn: Callable[[SqlConnection], T],
         mode: TransactionMode,
+        health: StoreHealth,
     ) -> T:
-        connection = pool.get()  # Never waits: there is a connection for each thread.
         is_unavailable = False
-        health = self._write_health if mode is TransactionMode.WRITE else self._read_health
-        if mode is TransactionMode.AUTOCOMMIT and pool is not self._read_pool:
-            health = StoreHealth()  # Maintenance reports its own failures.
         try:
             if mode is TransactionMode.AUTOCOMMIT:
                 result = fn(connection)
@@ -484,11 +610,7 @@ class Database:
             connection.begin(mode is TransactionMode.WRITE)
             try:
                 result = fn(connection)
-                try:
-                    connection.commit()
-                except CommitInDoubtError as doubt:
-                    doubt.result = result
-                    raise
+                connection.commit()
             except BaseException:
                 connection.rollback()
                 raise
@@ -505,7 +627,6 @@ class Database:
             raise translated from error
         finally:
             self.is_unavailable = is_unavailable
-            pool.put(connection)
 
     def _close(self) -> None:
         self._reader.shutdown()
@@ -523,6 +644,17 @@ def _lower_priority(niceness: int) -> None:
     if niceness and sys.platform == "linux":
         with suppress(OSError):  # A sandbox can forbid it.
             os.nice(niceness)
+
+
+def _request(
+    fn: Callable[[SqlConnection], Deferred[T]], connection: SqlConnection
+) -> Callable[[SqlConnection], T]:
+    """Make a query's requests, and return a read that gets its result."""
+    try:
+        result = fn(connection)
+    except Exception:  # noqa: BLE001 - the read raises it again, where errors are translated
+        return lambda _: fn(connection)()
+    return lambda _: result()
 
 
 def _batch_read(

@@ -7,13 +7,14 @@ import re
 import secrets
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import closing
-from functools import lru_cache
+from functools import lru_cache, partial
 from itertools import count
 from pathlib import Path
 from typing import Any
 
 import psycopg
 from psycopg import errors
+from psycopg.pq import TransactionStatus
 
 from hearth.core.ports.errors import (
     ConflictError,
@@ -23,7 +24,15 @@ from hearth.core.ports.errors import (
     StorageUnreachableError,
 )
 from hearth.core.retry import FailureKind
-from hearth.store.sql.database import Cascade, CommitInDoubtError, DeadlockError, Row, Value
+from hearth.store.sql.database import (
+    Cascade,
+    CommitInDoubtError,
+    DeadlockError,
+    Deferred,
+    Row,
+    TransactionMode,
+    Value,
+)
 from hearth.store.sql.migrate import Migration, load_migrations, migrate, rebuild_schema
 from hearth.store.sql.postgres_claim import DatabaseClaim, FencingToken
 from hearth.store.sql.postgres_connection import (
@@ -38,11 +47,13 @@ from hearth.store.sql.postgres_copy import (
     PostgresSnapshot,
     copy_from_sqlite,
     create_sqlite,
-    replace_nul,
 )
 from hearth.store.sql.postgres_errors import classify
+from hearth.store.sql.postgres_pipeline import Pipeline, Statement
 
-_BEGIN_WRITE = "BEGIN ISOLATION LEVEL READ COMMITTED"
+_BEGIN_READ = b"BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"
+
+_BEGIN_WRITE = b"BEGIN ISOLATION LEVEL READ COMMITTED"
 """Overrides a stricter default, under which concurrent leaders would abort each other."""
 
 _REQUIRE_INDEXES = """
@@ -61,14 +72,19 @@ WHERE c.contype = 'f' AND c.confdeltype = 'c' AND c.connamespace = current_schem
 GROUP BY c.oid, c.conrelid, c.confrelid
 """
 
-_FETCH_SIZE = 500
-"""Rows decoded per fetch. Decoding blocks the event loop."""
+MAX_QUEUED_BYTES = 64 << 10
+"""A larger transaction takes another round trip.
+
+The server reads nothing while a statement runs or waits for a lock. If the later ones didn't fit
+in its receive buffer, `tcp_user_timeout` would end the connection.
+"""
 
 
 class PostgresConnection:
     """`SqlConnection` that reconnects after failures.
 
-    A transaction is bound to one raw connection, and fails as a whole if that is lost.
+    A transaction is bound to one raw connection, and fails as a whole if that is lost. Its
+    statements wait in a queue until somebody needs rows, or until the commit.
     """
 
     placeholders: Mapping[type, str] = {int: "?::bigint", str: "?::text", bytes: "?::bytea"}
@@ -78,28 +94,41 @@ class PostgresConnection:
         """Only the write connection has a `claim`."""
         self._reconnector = reconnector
         self._claim = claim
-        self.raw: RawConnection | None = None
-        """The raw connection of the open transaction."""
+        self._pipeline = Pipeline(reconnector.get())
+        self._mode = TransactionMode.AUTOCOMMIT
         self._n = 0
-        self._row_address = ""
+        self._fence: Statement | None = None
+        """The statement that stores `_n`, if the open transaction has one."""
+        self.is_shareable = False
 
     def execute(self, sql: str, parameters: Sequence[Value] = ()) -> None:
-        self._run(sql, parameters)
+        statement = self._add(sql, parameters)
+        if self._mode is TransactionMode.AUTOCOMMIT:
+            self._fetch(statement, 0)
 
     def one(self, sql: str, parameters: Sequence[Value] = ()) -> Row | None:
-        return self._run(sql, parameters).fetchone()
+        return self.request_one(sql, parameters)()
 
     def all(self, sql: str, parameters: Sequence[Value] = ()) -> list[Row]:
-        return self._run(sql, parameters).fetchall()
+        return self.request_all(sql, parameters)()
 
     def bulk(
         self, columns: Sequence[str], source: str, parameters: Sequence[Value] = ()
     ) -> list[list[Any]]:
-        cursor = self._run(f"SELECT {', '.join(columns)} {source}", parameters)
-        result: list[list[Any]] = []
-        while rows := cursor.fetchmany(_FETCH_SIZE):
-            result += map(list, rows)
-        return result
+        return self.request_bulk(columns, source, parameters)()
+
+    def request_one(self, sql: str, parameters: Sequence[Value] = ()) -> Deferred[Row | None]:
+        statement = self._add(sql, parameters)
+        return lambda: next(map(tuple, self._fetch(statement, 1)), None)
+
+    def request_all(self, sql: str, parameters: Sequence[Value] = ()) -> Deferred[list[Row]]:
+        statement = self._add(sql, parameters)
+        return lambda: [*map(tuple, self._fetch(statement))]
+
+    def request_bulk(
+        self, columns: Sequence[str], source: str, parameters: Sequence[Value] = ()
+    ) -> Deferred[list[list[Any]]]:
+        return partial(self._fetch, self._add(f"SELECT {', '.join(columns)} {source}", parameters))
 
     def in_condition(self, column: str, values: Iterable[int]) -> tuple[str, Value]:
         return f"{column} = ANY (?::bigint[])", _array(values)
@@ -115,66 +144,78 @@ class PostgresConnection:
         return f"upper(encode({column}, 'hex'))"
 
     def begin(self, write: bool) -> None:
-        self.raw = self._reconnector.get()
-        if not write:
-            self._run("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY", prepare=False)
-        elif self._claim is None:
-            self._run(_BEGIN_WRITE, prepare=False)
-        else:
-            self._n, statement = self._claim.next_transaction()
-            try:
-                result = self._run(f"{_BEGIN_WRITE}; {statement}", prepare=False)
-            except psycopg.Error:
-                self.rollback()
-                raise
-            result.nextset()
-            if (row := result.fetchone()) is None:
-                self.rollback()
-                raise DatabaseUnavailableError(
-                    "Another node has taken over as leader.", RETRY_AFTER_S
-                )
-            self._row_address = row[0]
+        pipeline = self._connect()
+        if pipeline.queue:  # These reads don't belong to the transaction.
+            self._run()
+        self._mode = TransactionMode.WRITE if write else TransactionMode.READ
+        pipeline.add_command(_BEGIN_WRITE if write else _BEGIN_READ)
+        if write and self._claim is not None:
+            self._n, sql = self._claim.next_transaction()
+            self._fence = pipeline.add_command(sql.encode())
+            self.is_shareable = True
 
     def commit(self) -> None:
-        raw, claim = self.raw, self._claim
-        assert raw is not None
+        if self._mode is TransactionMode.READ:
+            self._end_read()
+            return
+        commit = self._pipeline.add_command(b"COMMIT")
+        statements = self._pipeline.queue
+        claim = self._claim
         if claim is not None:
             claim.set_in_doubt(self._n)
         try:
-            result = self._run("COMMIT", prepare=False).statusmessage
+            self._run()
         except psycopg.Error as error:
-            if claim is not None:
-                if raw.closed:
-                    raise CommitInDoubtError(self._n, error) from error
-                claim.set_in_doubt(None)
-            raise
+            if claim is None:
+                raise
+            raise CommitInDoubtError(self._n, error) from error
         if claim is not None:
             claim.set_in_doubt(None)
-            claim.row_address = self._row_address or claim.row_address
-        self.raw, self._n = None, 0
-        if result != "COMMIT":  # A statement has failed, and its error was ignored.
+        self._check(statements)
+        if commit.check().command_status != b"COMMIT":  # A statement's error was ignored.
             raise RuntimeError("the transaction was rolled back")
+        if claim is not None and self._fence is not None:
+            claim.row_address = self._pipeline.decode(self._fence)[0][0]
+        self._reset()
 
     def was_committed(self, n: int) -> bool:
         self._reconnector.get()
         assert self._claim is not None
-        return self._claim.pop_outcome(n)
+        return self._claim.get_outcome(n)
 
     def rollback(self) -> None:
-        raw, self.raw, self._n = self.raw, None, 0
-        if raw is None or raw.closed:
+        if self._mode is TransactionMode.AUTOCOMMIT:
             return
+        self._reset()
+        raw = self._pipeline.raw
+        if raw.closed or raw.info.transaction_status == TransactionStatus.IDLE:
+            return
+        rollback = self._pipeline.add_command(b"ROLLBACK")
         try:
-            raw.execute(b"ROLLBACK")
+            self._run()
+            rollback.check()
         except psycopg.Error as error:
             self._reconnector.discard(raw, describe_error(error))
+
+    def flush(self) -> RawConnection:
+        """Run the queued statements, and return the raw connection for direct use."""
+        pipeline = self._connect()
+        statements = pipeline.queue
+        self._run()
+        if self._mode is not TransactionMode.AUTOCOMMIT:
+            self._check(statements)
+        return pipeline.raw
 
     def set_foreign_keys(self, on: bool) -> None:
         """Allow long statements while foreign keys are off: only migrations call this.
 
         PostgreSQL alters tables in place, so its foreign keys stay on.
         """
-        self._reconnector.get().allow_long_statements(not on)
+        self.flush().allow_long_statements(not on)
+
+    def fileno(self) -> int:
+        """Return the descriptor of the socket that ran the last statement."""
+        return self._pipeline.raw.fileno()
 
     def check_foreign_keys(self) -> list[str]:
         """Return nothing: PostgreSQL never lets a row refer to a missing one."""
@@ -182,6 +223,7 @@ class PostgresConnection:
 
     def require_indexes(self) -> None:
         self.execute(_REQUIRE_INDEXES)
+        self.is_shareable = False  # Later writes would inherit the settings.
 
     def list_cascades(self) -> list[Cascade]:
         return [Cascade(*row) for row in self.all(_CASCADES)]
@@ -193,28 +235,66 @@ class PostgresConnection:
     def close(self) -> None:
         self._reconnector.close()
 
-    def _run(
-        self, sql: str, parameters: Sequence[Value] = (), *, prepare: bool | None = None
-    ) -> psycopg.RawCursor[Any]:
-        raw = self.raw or self._reconnector.get()
-        cursor = psycopg.RawCursor(raw)
-        statement = number_placeholders(sql) if prepare is None else sql.encode()
+    def _connect(self) -> Pipeline:
+        """Return the pipeline of the open transaction, or else of the current raw connection."""
+        if self._mode is TransactionMode.AUTOCOMMIT:
+            raw = self._reconnector.get()
+            if raw is not self._pipeline.raw:
+                self._pipeline = Pipeline(raw)
+        return self._pipeline
+
+    def _add(self, sql: str, parameters: Sequence[Value]) -> Statement:
+        pipeline = self._connect()
+        statement = pipeline.encode(number_placeholders(sql), parameters)
+        if pipeline.queue and pipeline.queued_bytes + statement.size_bytes > MAX_QUEUED_BYTES:
+            self.flush()
+        return self._pipeline.add(statement)
+
+    def _fetch(self, statement: Statement, limit: int | None = None) -> list[list[Any]]:
+        """Return a statement's rows. If it is still queued, send the whole queue first."""
+        if statement.result is None:
+            statements = self._pipeline.queue
+            self._run()
+            if self._mode is not TransactionMode.AUTOCOMMIT:
+                self._check(statements)
+        self._check([statement])
+        return self._pipeline.decode(statement, limit)
+
+    def _run(self, *, wait: bool = True) -> None:
+        """Send the queue. This raises only if the connection is lost."""
         try:
-            return cursor.execute(statement, parameters or None, prepare=prepare)
-        except psycopg.DataError:
-            if raw.info.transaction_status == psycopg.pq.TransactionStatus.INERROR or not any(
-                isinstance(parameter, str) and "\0" in parameter for parameter in parameters
-            ):
-                raise
-            return cursor.execute(statement, [*map(replace_nul, parameters)], prepare=prepare)
+            self._pipeline.run(is_atomic=self._mode is not TransactionMode.AUTOCOMMIT, wait=wait)
         except psycopg.Error as error:
-            self._discard_if_broken(raw, error)
+            self._reconnector.discard(self._pipeline.raw, describe_error(error))
             raise
 
-    def _discard_if_broken(self, raw: RawConnection, error: psycopg.Error) -> None:
-        """Discard the raw connection if an error has broken it."""
-        if raw.closed or isinstance(error, errors.ReadOnlySqlTransaction):
-            self._reconnector.discard(raw, describe_error(error))
+    def _check(self, statements: Iterable[Statement]) -> None:
+        """Raise the first error among statements that have run."""
+        for statement in statements:
+            try:
+                statement.check()
+            except errors.ReadOnlySqlTransaction as error:
+                self._reconnector.discard(self._pipeline.raw, describe_error(error))
+                raise
+            except errors.InvalidTextRepresentation:
+                if statement is not self._fence:
+                    raise
+                raise DatabaseUnavailableError(
+                    "Another node has taken over as leader.", RETRY_AFTER_S
+                ) from None
+
+    def _end_read(self) -> None:
+        """End a read-only transaction. Nothing depends on the response, so don't wait for it."""
+        self._reset()
+        if self._pipeline.raw.info.transaction_status != TransactionStatus.IDLE:
+            self._pipeline.add_command(b"COMMIT")
+            self._run(wait=False)
+
+    def _reset(self) -> None:
+        self._pipeline.take_queue()
+        self._mode = TransactionMode.AUTOCOMMIT
+        self._fence = None
+        self.is_shareable = False
 
 
 class PostgresEngine:
@@ -303,8 +383,7 @@ class PostgresEngine:
             migrate(connection, self.keywords, load_migrations(self.skipped_migrations))
             connection.set_foreign_keys(False)
             connection.begin(write=True)
-            assert connection.raw is not None
-            copy_from_sqlite(connection.raw, source, self._write_params, overwrite=overwrite)
+            copy_from_sqlite(connection.flush(), source, self._write_params, overwrite=overwrite)
             connection.commit()
         except psycopg.Error as error:
             connection.rollback()
@@ -333,9 +412,8 @@ class PostgresEngine:
             try:
                 connection.set_foreign_keys(False)
                 connection.begin(write=True)
-                assert connection.raw is not None
                 rebuild_schema(connection, self.keywords, schema, tables)
-                copy_from_sqlite(connection.raw, source, self._write_params)
+                copy_from_sqlite(connection.flush(), source, self._write_params)
                 before_commit(connection)
                 connection.commit()
             except (psycopg.Error, CommitInDoubtError) as error:

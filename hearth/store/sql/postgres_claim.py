@@ -155,8 +155,9 @@ class DatabaseClaim:
     def next_transaction(self) -> tuple[int, str]:
         """Return the number of a new transaction, and the statement that stores it.
 
-        The statement returns the next `row_address`, or no row if this leader is fenced. Without
-        that address, it would visit one dead row for each transaction since a backup began.
+        The statement returns the next `row_address`. Without that address, it would visit one dead
+        row for each transaction since a backup began. If this leader is fenced, the statement
+        raises `InvalidTextRepresentation`, so the server skips the commit that was sent with it.
         """
         self._n += 1
         table, is_own = "hearth_server", "true"
@@ -164,7 +165,9 @@ class DatabaseClaim:
             table, is_own = "hearth_writers", f"holder = {self._fence.holder}"
         find = f"SELECT ctid FROM {table} WHERE {is_own}"  # noqa: S608
         row = f"coalesce(({find} AND ctid = '{self.row_address}'), ({find}))"
-        return self._n, f"UPDATE {table} SET n = {self._n} WHERE ctid = {row} RETURNING ctid::text"  # noqa: S608
+        update = f"UPDATE {table} SET n = {self._n} WHERE ctid = {row} RETURNING ctid::text AS at"  # noqa: S608
+        address = "coalesce((SELECT at FROM stored), 'this leader is fenced')::tid::text"
+        return self._n, f"WITH stored AS ({update}) SELECT {address}"
 
     def set_in_doubt(self, n: int | None) -> None:
         """Record the transaction being committed.
@@ -173,9 +176,9 @@ class DatabaseClaim:
         """
         self._in_doubt = n
 
-    def pop_outcome(self, n: int) -> bool:
-        """Return whether an in-doubt transaction committed. Call once, after `acquire`."""
-        return self._outcomes.pop(n)
+    def get_outcome(self, n: int) -> bool:
+        """Return whether an in-doubt transaction committed. Call this after `acquire`."""
+        return self._outcomes[n]
 
     def _lock(self, raw: RawConnection) -> None:
         database = describe_database(self._parameters)
@@ -215,7 +218,10 @@ class DatabaseClaim:
         """Return this leader's last transaction number. Raises `StorageOpenError` if fenced."""
         # This lock lets a successor find the connection and terminate it.
         _scalar(raw, f"SELECT pg_advisory_lock_shared({fence.holder})")
-        # The row lock waits for a commit that the lost connection may still be making.
+        if self._in_doubt is not None:
+            # The whole transaction may still be on its way, so wait until its connection has ended.
+            _scalar(raw, f"SELECT pg_advisory_xact_lock({fence.holder})")
+        # The row lock waits for a takeover that is deleting the row.
         stored = _scalar(raw, f"{fence.query} FOR UPDATE")
         if stored is None:
             database = describe_database(self._parameters)

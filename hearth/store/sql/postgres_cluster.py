@@ -1,27 +1,49 @@
 """An agent's connection to PostgreSQL, for the state that all nodes share."""
 
 import asyncio
-from collections.abc import Set
+import os
+import socket
+import time
+from collections.abc import Mapping, Set
+from typing import NamedTuple, TypeVar
 
 import msgspec
 
-from hearth.core.cluster.nodes import NodeAddress
+from hearth.core.cluster.nodes import NodeAddress, NodeRecord
 from hearth.core.cluster.reachability import LinkReport, LinkReports
 from hearth.core.ports.errors import DatabaseUnavailableError
 from hearth.store.sql.database import Database, SqlConnection
 from hearth.store.sql.migrate import find_unknown_migrations
-from hearth.store.sql.postgres import PostgresEngine
-from hearth.store.sql.postgres_claim import ROW_AGE_SQL, FencingToken
+from hearth.store.sql.postgres import PostgresConnection, PostgresEngine
+from hearth.store.sql.postgres_claim import LEASE_AGE_SQL, ROW_AGE_SQL, FencingToken
 from hearth.store.sql.postgres_connection import RETRY_AFTER_S
 from hearth.store.sql.postgres_leases import PostgresLeaseStore, create_lease_tables, lock_cluster
 from hearth.store.sql.postgres_voters import read_voters
+from hearth.util.tcp_info import read_response_time_s
+
+T = TypeVar("T")
+
+_REPORT_COLUMNS = (
+    "host TEXT, port BIGINT, report BYTEA NOT NULL, renewed_at TIMESTAMPTZ NOT NULL,"
+    " PRIMARY KEY (host, port)"
+)
 
 _TABLES = (
     "CREATE TABLE IF NOT EXISTS hearth_shared (sealed BYTEA NOT NULL)",
     "CREATE TABLE IF NOT EXISTS hearth_notes (name TEXT PRIMARY KEY, content BYTEA NOT NULL)",
-    "CREATE TABLE IF NOT EXISTS hearth_links (host TEXT, port BIGINT, report BYTEA NOT NULL,"
-    " renewed_at TIMESTAMPTZ NOT NULL, PRIMARY KEY (host, port))",
+    f"CREATE TABLE IF NOT EXISTS hearth_links ({_REPORT_COLUMNS})",
+    f"CREATE TABLE IF NOT EXISTS hearth_nodes ({_REPORT_COLUMNS})",
 )
+
+_DELETE_DEAD_NODES_SQL = f"DELETE FROM hearth_nodes WHERE {ROW_AGE_SQL} > 3600"  # noqa: S608
+
+
+class ClockReading(NamedTuple):
+    """One query for the database's time."""
+
+    ahead_s: float
+    """How far this machine's clock is certainly ahead, however slow the response was."""
+    round_trip_s: float
 
 
 class PostgresClusterStore:
@@ -42,6 +64,7 @@ class PostgresClusterStore:
             for statement in _TABLES:
                 connection.execute(statement)
             create_lease_tables(connection)
+            connection.execute(_DELETE_DEAD_NODES_SQL)
             connection.commit()
 
         return cls(await asyncio.to_thread(Database, engine, initialize))
@@ -50,13 +73,22 @@ class PostgresClusterStore:
         """See `read_voters`."""
         return await self._database.read(read_voters)
 
-    async def wall(self) -> float:
-        """Return the Unix time by the database's clock."""
+    async def read_clock(self) -> ClockReading:
+        """Compare this machine's clock with the database's, and time the round trip."""
+        query = "SELECT (1e6 * extract(epoch FROM clock_timestamp()))::bigint"
 
-        def read(connection: SqlConnection) -> float:
-            row = connection.one("SELECT (1000 * extract(epoch FROM clock_timestamp()))::bigint")
-            assert row is not None
-            return row[0] / 1000
+        def read(connection: SqlConnection) -> ClockReading:
+            assert isinstance(connection, PostgresConnection)
+            started_at = time.monotonic()
+            earliest = time.time()
+            [(wall_us,)] = connection.all(query)
+            elapsed_s = time.monotonic() - started_at
+            wall = wall_us / 1e6
+            ahead_s = min(max(wall, earliest), earliest + elapsed_s) - wall
+            # In a busy process, this thread waits for the GIL. The kernel's times exclude that.
+            with socket.socket(fileno=os.dup(connection.fileno())) as sock:
+                kernel_s = read_response_time_s(sock)
+            return ClockReading(ahead_s, min(elapsed_s, kernel_s or elapsed_s))
 
         return await self._database.read(read)
 
@@ -104,15 +136,32 @@ class PostgresClusterStore:
 
         await self._database.write(write)
 
+    async def list_node(self, node: NodeAddress, record: NodeRecord | None) -> None:
+        """See `DirectoryStore`."""
+        await self._write_report("hearth_nodes", node, record)
+
+    async def listed_nodes(self, max_age_s: float) -> Mapping[NodeAddress, NodeRecord]:
+        """See `DirectoryStore`."""
+        query = f"SELECT host, port, name FROM hearth_leaders WHERE {LEASE_AGE_SQL} < ?"  # noqa: S608
+        rows = await self._database.read(lambda c: c.all(query, (int(max_age_s),)))
+        leaders = {NodeAddress(host, port): NodeRecord(name) for host, port, name in rows}
+        return leaders | await self._read_reports("hearth_nodes", NodeRecord, max_age_s)
+
     async def report_links(self, node: NodeAddress, report: LinkReport | None) -> None:
         """See `LinkStore`."""
+        await self._write_report("hearth_links", node, report)
 
+    async def link_reports(self, max_age_s: float) -> LinkReports:
+        """See `LinkStore`."""
+        return await self._read_reports("hearth_links", LinkReport, max_age_s)
+
+    async def _write_report(self, table: str, node: NodeAddress, report: object) -> None:
         def write(connection: SqlConnection) -> None:
             if report is None:
-                connection.execute("DELETE FROM hearth_links WHERE host = ? AND port = ?", node)
+                connection.execute(f"DELETE FROM {table} WHERE host = ? AND port = ?", node)  # noqa: S608
                 return
             connection.execute(
-                "INSERT INTO hearth_links VALUES (?, ?, ?, clock_timestamp())"
+                f"INSERT INTO {table} VALUES (?, ?, ?, clock_timestamp())"  # noqa: S608
                 " ON CONFLICT (host, port) DO UPDATE"
                 " SET report = excluded.report, renewed_at = excluded.renewed_at",
                 (*node, msgspec.json.encode(report)),
@@ -120,12 +169,13 @@ class PostgresClusterStore:
 
         await self._database.maintain(write)
 
-    async def link_reports(self, max_age_s: float) -> LinkReports:
-        """See `LinkStore`."""
-        query = f"SELECT host, port, report FROM hearth_links WHERE {ROW_AGE_SQL} < ?"  # noqa: S608
+    async def _read_reports(
+        self, table: str, kind: type[T], max_age_s: float
+    ) -> dict[NodeAddress, T]:
+        query = f"SELECT host, port, report FROM {table} WHERE {ROW_AGE_SQL} < ?"  # noqa: S608
         rows = await self._database.read(lambda c: c.all(query, (int(max_age_s),)))
         return {
-            NodeAddress(host, port): msgspec.json.decode(report, type=LinkReport)
+            NodeAddress(host, port): msgspec.json.decode(report, type=kind)
             for host, port, report in rows
         }
 

@@ -283,8 +283,8 @@ def connect(parameters: dict[str, Any], lost: Host | None = None) -> RawConnecti
         raise
     try:
         _primaries[key] = raw.info.host, raw.info.port
-        raw.prepare_threshold = 3
-        raw.prepared_max = 256
+        # `Pipeline` prepares statements, and psycopg would deallocate them along with its own.
+        raw.prepare_threshold = None
         # One type for all numbers, so that a statement is prepared once.
         raw.adapters.register_dumper(int, Int8Dumper)
         # Sums of 64-bit integers have this type.

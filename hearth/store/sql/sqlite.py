@@ -5,6 +5,7 @@ import sqlite3
 import threading
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, closing, nullcontext, suppress
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -20,7 +21,7 @@ from hearth.core.ports.errors import (
 )
 from hearth.core.retry import FailureKind
 from hearth.store.free_space import disk_full_error, free_bytes
-from hearth.store.sql.database import Cascade, Database, Row, SqlConnection, Value
+from hearth.store.sql.database import Cascade, Database, Deferred, Row, SqlConnection, Value
 from hearth.store.sql.integrity import REPAIR_HINT, find_faults
 from hearth.store.sql.sqlite_tools import sqlite_tools
 from hearth.store.suspicion import report_suspicion
@@ -89,6 +90,7 @@ class SqliteConnection:
 
     placeholders: Mapping[type, str] = {int: "?", str: "?", bytes: "?"}
     row_id_column = "rowid"
+    is_shareable = False
 
     def __init__(self, raw: sqlite3.Connection) -> None:
         self._raw = raw
@@ -133,6 +135,19 @@ class SqliteConnection:
         sql = f"SELECT json_group_array(json_array({names})) FROM (SELECT {inner} {source})"  # noqa: S608
         row = self._raw.execute(sql, parameters).fetchone()
         return _decode_rows(row[0])
+
+    # There are no round trips to save, so a read runs only if its result is needed.
+
+    def request_one(self, sql: str, parameters: Sequence[Value] = ()) -> Deferred[Row | None]:
+        return partial(self.one, sql, parameters)
+
+    def request_all(self, sql: str, parameters: Sequence[Value] = ()) -> Deferred[list[Row]]:
+        return partial(self.all, sql, parameters)
+
+    def request_bulk(
+        self, columns: Sequence[str], source: str, parameters: Sequence[Value] = ()
+    ) -> Deferred[list[list[Any]]]:
+        return partial(self.bulk, columns, source, parameters)
 
     def in_condition(self, column: str, values: Iterable[int]) -> tuple[str, Value]:
         # The statement stays the same for any number of values, so SQLite can keep it prepared.

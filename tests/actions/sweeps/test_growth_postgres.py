@@ -24,6 +24,7 @@ GENERIC_SCANS = {
     "delete_recent_messages",
     "get_bridge",
     # It expects each deleted channel to have an average share of all threads.
+    "delete_abandoned_channel",
     "erase_moderator_action",
     "job expiry when due",
     "job retention with expired messages",

@@ -23,7 +23,7 @@ from hearth.net.cluster.remote_log import RemoteLog
 from hearth.net.workers.connection import FrameKind
 from hearth.net.workers.log_reads import handle_log_read
 from hearth.store.broker.memory import MemoryBroker
-from hearth.store.cassandra import id_index, session, write_ahead, writer
+from hearth.store.cassandra import cache, id_index, session, write_ahead, writer
 from hearth.store.cassandra.connection import CassandraConnection
 from hearth.store.cassandra.fencing import read_partitions
 from hearth.store.cassandra.log import CassandraLog
@@ -252,6 +252,21 @@ async def test_a_late_batch_never_appears_after_an_idle_leader(open_log: Open) -
     assert await texts(await open_log(GUILD)) == []
 
 
+async def test_a_nonce_is_ruled_out_only_above_those_that_are_not_in_memory(
+    open_log: Open, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(cache, "MAX_RECENT_NONCES", 1)
+    old, later = await open_log(GUILD), await open_log(OTHER_GUILD)
+    await post(old, 1, nonce=b"first")
+    assert (old.may_have_nonce(b"first", 0), old.may_have_nonce(b"new", 0)) == (True, False)
+    await post(old, 2, nonce=b"second")
+    assert (old.may_have_nonce(b"first", 0), old.may_have_nonce(b"new", 1)) == (True, False)
+    new = await open_log(GUILD)
+    await later.open_partitions(grants(GUILD))
+    for log in new, later:
+        assert (log.may_have_nonce(b"second", 1), log.may_have_nonce(b"new", 2)) == (True, False)
+
+
 async def test_a_takeover_completes_the_last_batch(open_log: Open) -> None:
     old = await open_log(GUILD, OTHER_GUILD)
     freeze = Freeze(old, RECORD)
@@ -312,6 +327,17 @@ async def test_a_refused_batch_is_erased_even_if_it_was_stored(open_log: Open) -
     await recover(log)
     new = await open_log(GUILD)
     assert (await texts(new), new.last_row(partition=GUILD)) == (["kept"], 1)
+
+
+async def test_a_new_dm_stays_open_without_a_query(open_log: Open) -> None:
+    log, dm_id = await open_log(GUILD), GUILD + PARTITIONS
+    assert await post(log, 1) is None  # An empty partition never needs a query.
+    log.session.queries.clear()
+    log.open_new_dm(dm_id)
+    await log.open_aggregate(dm_id, [dm_id])
+    assert not log.session.queries
+    assert log.channel_version(dm_id)
+    assert log.last_id(dm_id) is None
 
 
 async def test_a_committed_batch_is_acknowledged_and_completed_later(open_log: Open) -> None:

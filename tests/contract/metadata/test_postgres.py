@@ -13,7 +13,7 @@ import psycopg
 import pytest
 
 from hearth.core.ports.errors import DatabaseUnavailableError
-from hearth.core.users.models import User
+from hearth.core.users.models import ReadState, User
 from hearth.store.sql import postgres_connection
 from hearth.store.sql.database import SqlConnection
 from hearth.store.sql.postgres import number_placeholders
@@ -22,62 +22,9 @@ from tests.support.cluster.standbys import RESUME_TIMEOUT_S
 from tests.support.harness import WAIT_TIMEOUT_S, wait_until
 from tests.support.link.tcp import TcpProxy
 from tests.support.services.postgres import PostgresServer, open_store, server
+from tests.support.services.postgres_relay import Relay
 
 ANN = User(id=1, username="ann")
-
-
-class Relay:
-    """A way to the database that can break during a commit.
-
-    With `cut` set to `before`, the commit does not arrive. With `after`, its answer is lost.
-    """
-
-    def __init__(self, port: int) -> None:
-        self._port = port
-        self._listener = socket.create_server(("127.0.0.1", 0))
-        self.port = self._listener.getsockname()[1]
-        self.cut = ""
-        threading.Thread(target=self._accept, daemon=True).start()
-
-    def close(self) -> None:
-        """Accept no more connections."""
-        self._listener.close()
-
-    def refuse(self) -> None:
-        """Refuse new connections, and keep the open ones."""
-        self._listener.shutdown(socket.SHUT_RDWR)
-
-    def _accept(self) -> None:
-        with suppress(OSError):
-            while True:
-                client, _ = self._listener.accept()
-                there = socket.create_connection(("127.0.0.1", self._port))
-                threading.Thread(target=self._ask, args=(client, there), daemon=True).start()
-                threading.Thread(target=self._answer, args=(there, client), daemon=True).start()
-
-    def _ask(self, client: socket.socket, there: socket.socket) -> None:
-        with suppress(OSError):
-            while data := client.recv(1 << 16):
-                if b"COMMIT\0" in data and self.cut == "before":
-                    break
-                there.sendall(data)
-        self._end(client, there)
-        client.close()
-
-    def _answer(self, there: socket.socket, client: socket.socket) -> None:
-        with suppress(OSError):
-            while data := there.recv(1 << 16):
-                if b"COMMIT\0" in data and self.cut == "after":
-                    break
-                client.sendall(data)
-        self._end(client, there)
-        there.close()
-
-    def _end(self, *sockets: socket.socket) -> None:
-        self.cut = ""
-        for item in sockets:
-            with suppress(OSError):
-                item.shutdown(socket.SHUT_RDWR)
 
 
 @pytest.fixture
@@ -101,6 +48,16 @@ async def test_a_lost_commit_is_settled(relay: Relay, cut: str) -> None:
     assert await store.users([1]) == ([ANN] if cut == "after" else [])
     await store.commit([ANN], [])
     assert await store.users([1]) == [ANN]
+    await store.close()
+
+
+async def test_read_marks_do_not_wait_for_the_end_of_an_outage(relay: Relay) -> None:
+    store = await open_store(server().create().replace(f":{server().port}", f":{relay.port}"))
+    relay.refuse()
+    relay.cut = "before"
+    writing = store.mark_read([ReadState(user_id=1, channel_id=2, last_message_id=3)], [])
+    with pytest.raises(DatabaseUnavailableError):
+        await asyncio.wait_for(writing, WAIT_TIMEOUT_S)
     await store.close()
 
 

@@ -3,6 +3,7 @@
 import asyncio
 import socket
 import threading
+import time
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import closing, nullcontext, suppress
 from functools import partial
@@ -15,13 +16,14 @@ import pytest
 
 from hearth.commands.doctor.postgres import check_database
 from hearth.core.cluster.leases import Generation, LeaseState
+from hearth.core.cluster.nodes import NodeRecord
 from hearth.core.cluster.reachability import LinkReport
 from hearth.core.ports.errors import DatabaseUnavailableError, StorageOpenError
 from hearth.net.cluster.encryption import ClusterKey
-from hearth.server.cluster.join import check_clock, measure_clock_skew
+from hearth.server.cluster.join import check_clock
 from hearth.store.sql import postgres_claim, postgres_leases
 from hearth.store.sql.database import SqlConnection
-from hearth.store.sql.postgres import PostgresEngine
+from hearth.store.sql.postgres import PostgresConnection, PostgresEngine
 from hearth.store.sql.postgres_claim import FencingToken
 from hearth.store.sql.postgres_cluster import PostgresClusterStore
 from hearth.store.sql.postgres_leases import lock_cluster
@@ -111,6 +113,8 @@ async def test_leaders_that_deadlock_both_commit(address: str, store: PostgresCl
     def insert_both(first: int, second: int, connection: SqlConnection) -> None:
         attempts.append(first)
         insert(first)(connection)
+        assert isinstance(connection, PostgresConnection)
+        connection.flush()
         inserted[first].set()
         inserted[second].wait()
         insert(second)(connection)
@@ -134,9 +138,10 @@ async def test_a_commit_in_doubt_is_not_confused_with_another_leaders(
 
     def lose_commit(connection: Any) -> None:
         insert(1)(connection)
+        raw = connection.flush()
         if arrived:
-            connection.raw.execute("COMMIT")
-        server().run(f"SELECT pg_terminate_backend({connection.raw.info.backend_pid}, 10000)")
+            raw.execute("COMMIT")
+        server().run(f"SELECT pg_terminate_backend({raw.info.backend_pid}, 10000)")
         for _ in range(1 + arrived):  # With a shared number, both outcomes would be wrong.
             asyncio.run_coroutine_threadsafe(two.write(insert(2)), loop).result()
 
@@ -189,6 +194,9 @@ async def test_leases_and_the_fence_follow_a_standby() -> None:
                 in (await insist(lambda: store.leases.renew(holder, LeaseState.READY))).leases
             )
             assert await insist(lambda: store.leases.revoke(holder, 0))
+        # A write that races the end of the connection would stay in doubt until the leader exits.
+        with pytest.raises(DatabaseUnavailableError):
+            await old.maintain(lambda sql: sql.execute("SELECT pg_sleep(20)"))
         with pytest.raises(DatabaseUnavailableError):
             await old.write(insert(2))
     await store.close()
@@ -202,8 +210,23 @@ async def insist(call: Callable[[], Awaitable[Any]]) -> Any:
             return await call()
 
 
+async def test_a_busy_process_is_neither_far_nor_skewed(
+    store: PostgresClusterStore, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    query = PostgresConnection.all
+
+    def starve(connection: PostgresConnection, sql: str) -> object:
+        time.sleep(0.2)
+        return query(connection, sql)
+
+    monkeypatch.setattr(PostgresConnection, "all", starve)
+    readings = [await store.read_clock() for _ in range(3)]
+    assert 0 < min(reading.round_trip_s for reading in readings) < 0.2
+    assert {reading.ahead_s for reading in readings} == {0}
+
+
 async def test_a_node_with_a_wrong_clock_is_rejected(store: PostgresClusterStore) -> None:
-    ahead_s = await measure_clock_skew(store)
+    ahead_s = (await store.read_clock()).ahead_s
     check_clock(ahead_s)
     for wrong_s, side in ((60, "ahead of"), (-60, "behind")):
         with pytest.raises(
@@ -249,6 +272,17 @@ async def test_a_rollback_needs_the_noted_snapshot_and_a_still_cluster(
     assert nodes.require_stopped() == 1
     with pytest.raises(StorageOpenError, match="Stop Hearth on all machines"):
         nodes.require_stopped(since=0)
+
+
+async def test_the_directory_lists_nodes_and_earlier_versions_leaders(
+    store: PostgresClusterStore,
+) -> None:
+    assert await store.leases.register("old", ONE, GENERATION)
+    await store.list_node(TWO, NodeRecord("new"))
+    assert await store.listed_nodes(600) == {ONE: NodeRecord("old"), TWO: NodeRecord("new")}
+    assert await store.listed_nodes(0) == {}
+    await store.list_node(TWO, None)
+    assert [*await store.listed_nodes(600)] == [ONE]
 
 
 async def test_link_reports_are_replaced_and_expire(store: PostgresClusterStore) -> None:

@@ -112,5 +112,6 @@ def test_a_backup_pauses_all_leaders_and_gives_way_to_a_frozen_one() -> None:
             leader.execute(write)
         leader.begin(write=True)
         leader.execute(write)
+        leader.flush()
         with pytest.raises(DatabaseUnavailableError), snapshot.pause_leaders():
             pytest.fail("a leader is still writing")

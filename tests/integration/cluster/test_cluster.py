@@ -39,7 +39,7 @@ from tests.support.cluster.nodes import (
     wait_balanced,
 )
 from tests.support.cluster.outages import kill, retry_on_lease_loss
-from tests.support.harness import PASSWORD, Client, Gateway, Server, wait_until
+from tests.support.harness import PASSWORD, Client, Gateway, Server, poll_until, wait_until
 from tests.support.integration.imports import in_console
 from tests.support.integration.interactions import EPHEMERAL, callback, hook
 from tests.support.integration.maintenance import change_settings, run_task
@@ -65,6 +65,8 @@ def started(tmp_path_factory: pytest.TempPathFactory, s3: S3Server) -> Iterator[
             stack.callback(isolate_nodes(created).close)
         for node in created:
             stack.callback(kill, node)
+            del node.env["HEARTH_CLUSTER_NODES"]  # They find each other through the database.
+        created[0].env["HEARTH_CLUSTER_ADDRESS"] = f"localhost:{created[0].place[1]}"
         created[0].start()
         assert len([*threads.map(Node.start, created[1:3])]) == 2
         yield created
@@ -261,6 +263,7 @@ async def test_a_node_that_reaches_only_the_engines_leaves_and_returns(nodes: li
         await wait_balanced(others)
         await first.shows("hearth_cluster_broken_links", 2)
         assert await first.status() == (503, "another node serves")
+        await poll_until(partial(first.waits_for, "link to another leader"))
     await wait_balanced(nodes)
     await first.shows("hearth_cluster_broken_links", 0)
 
@@ -468,7 +471,7 @@ async def test_an_earlier_version_neither_joins_nor_takes_over(
         assert "newer version of Hearth (9999_later). Install the same version" in output
         await wait_balanced(nodes[1:])
         shown = await asyncio.to_thread(hearth, "cluster", "--data", node.data, **node.env)
-        assert "cannot take over: a newer version of Hearth" in shown.stdout
+        assert "can't do its work: a newer version of Hearth" in shown.stdout
         assert await node.status() == (200, "ready")
     finally:
         run("DELETE FROM _sqlite_migrations WHERE id = 9999")
@@ -488,8 +491,12 @@ async def test_operators_see_the_partitions_and_load_of_each_node(nodes: list[No
     lines = re.findall(r"^(node\d) .* partitions 34[01], leader CPU \d+%, writes", shown, re.M)
     assert lines == ["node1", "node2", "node3"], shown
     assert re.findall(r"^(node\d) .* coordinator since ", shown, re.M) == [first.data.name]
+    assert len(re.findall(r", storage [\d.]+ ms, clock \+0\.0 s$", shown, re.M)) == 3, shown
+    metrics = await node.metrics()
+    for engine in ("postgresql", "cassandra", "valkey"):
+        assert metrics[f'hearth_cluster_engine_round_trip_seconds{{engine="{engine}"}}'] < 1
     status = json.loads((await run("cluster", "--json")).stdout)
-    assert (status["owner"], status["leaderless"]) == (first.env["HEARTH_CLUSTER_ADDRESS"], 0)
+    assert (status["owner"], status["leaderless"]) == (f"{first.host}:{first.place[1]}", 0)
     assert await first.metric("hearth_cluster_writes_total")
 
     rows = (await asyncio.to_thread(node.admin_call, "show_server"))["machine"]["nodes"]
@@ -545,6 +552,16 @@ async def test_settings_and_exports_of_the_console_reach_all_nodes_and_the_next_
     await talk.end()
 
 
+async def test_a_node_that_has_the_servers_key_shares_it_again(nodes: list[Node]) -> None:
+    """A change of the cluster key relies on this. Killed nodes leave their leases behind."""
+    for node in nodes:
+        kill(node)
+    database = URL(nodes[0].env["HEARTH_STORAGE_METADATA"]).name
+    postgres.server().run("DROP TABLE hearth_shared", database)
+    await asyncio.to_thread(nodes[1].start)
+    await wait_balanced([nodes[1]])
+
+
 async def test_a_node_waits_while_the_first_leader_creates_the_server(
     started: list[Node], tmp_path: Path, s3: S3Server
 ) -> None:
@@ -563,8 +580,9 @@ async def test_a_node_waits_while_the_first_leader_creates_the_server(
     await store.close()
     nodes = [second, first]
     try:
-        for node in nodes:
-            await asyncio.to_thread(node.start)
+        await asyncio.to_thread(second.start)
+        await poll_until(partial(second.waits_for, "the server"))
+        await asyncio.to_thread(first.start)
         await wait_balanced(nodes)
         assert "waiting for the node that has the server" in second.log.read_text()
     finally:

@@ -33,12 +33,14 @@ async def test_nodes_join_and_leave() -> None:
     places = addresses()
     nodes = [LocalNode(f"node{number}", KEY) for number in range(3)]
     for node, place in zip(nodes, places, strict=True):
-        await node.join(place, places[:1])
+        await node.join(place, lambda: {places[0]})
     first, second, third = nodes
     await wait_until(lambda: all(len(node.gossip.running) == 3 for node in nodes))
 
     with pytest.raises(JoinError, match=r"at 127\.0\.0\.2:\d+ already has the name node1"):
-        await LocalNode("node1", KEY).join(NodeAddress("127.0.0.4", places[0].port), places)
+        await LocalNode("node1", KEY).join(
+            NodeAddress("127.0.0.4", places[0].port), lambda: {*places}
+        )
 
     third.leave()
     second.leave()
@@ -51,7 +53,7 @@ async def member() -> AsyncIterator[LocalNode]:
     """Return a node that is a cluster of its own."""
     node = LocalNode("a-name-that-is-secret", KEY)
     place = addresses()[0]
-    await node.join(place, [place])
+    await node.join(place, frozenset)
     yield node
     node.leave()
 

@@ -15,6 +15,7 @@ from hearth.core.errors import ApiError
 from hearth.core.events.base import Intent
 from hearth.core.fingerprints import fingerprint
 from hearth.core.guilds import partial
+from hearth.core.guilds.channel_table import ChannelTable
 from hearth.core.guilds.channels import Channel, ChannelType
 from hearth.core.guilds.roles import Role
 from hearth.core.oauth.integrations import Integration
@@ -211,6 +212,15 @@ class RandomActions:
         place = {"channel_id": self.rng.choice([SIDE, VOICE]), "overwrite_id": GUILD}
         await self.call("set_channel_permission_overwrite", OWNER, body, **place)
 
+    async def do_edit_channels(self) -> None:
+        created = await self.call("create_guild_channel", OWNER, {"name": "new"})
+        await self.twins.compare()
+        await self.twins.sweep()
+        body = {"topic": str(self.rng.randrange(99))}
+        await self.call("update_channel", OWNER, body, channel_id=SIDE)
+        if self.rng.random() < 0.7:
+            await self.call("delete_channel", OWNER, channel_id=int(created.id))
+
     async def do_schedule(self) -> None:
         body = {"name": "event", "entity_type": 2, "channel_id": str(VOICE), "privacy_level": 2}
         body["scheduled_start_time"] = "2028-01-01T00:00:00Z"
@@ -283,6 +293,7 @@ async def test_random_actions_look_the_same(twins: Twins, seed: int) -> None:
     await twins.compare()
     await twins.sweep()
     assert twins.replica.members.keys() <= {OWNER, SPONSOR, BOT, *LOCAL, *REMOTE[:3]}
+    assert isinstance(twins.replica.channels, ChannelTable)
     assert twins.seen >= REQUIRED_EVENTS
     stored = await twins.env.directory.load_snapshot(GUILD)
     assert partial.summarize(stored.members.values()) == twins.replica.summary, "as a new leader"
@@ -302,6 +313,19 @@ def identify_page(gateway: Gateway, **fields: Any) -> MemoryClient:
     client = MemoryClient(gateway, {"compress": "deflate-dictionary"})
     client.say((2, {"token": f"token{LOCAL[1]}", **fields}))
     return client
+
+
+@in_a_small_guild
+async def test_a_first_login_leaves_only_a_packed_replica(twins: Twins) -> None:
+    worker = twins.workers.add()
+    identify_page(worker)
+    await twins.settle()
+    replica = worker.runtime.aggregates[GUILD]
+    assert isinstance(replica.snapshot.channels, ChannelTable)
+    assert not replica.part_cache
+    identify_page(worker)
+    await twins.settle()
+    assert replica.part_cache
 
 
 @in_a_small_guild

@@ -14,7 +14,7 @@ from tests.support.cluster.nodes import Node, leader_of, wait_balanced
 from tests.support.cluster.outages import retry_on_lease_loss, take_down, three_nodes
 from tests.support.cluster.voice_traffic import Caller, run_call, wait_for_audio
 from tests.support.dave.caller import wait_for_group
-from tests.support.harness import poll_until, wait_until
+from tests.support.harness import Client, poll_until, wait_until
 from tests.support.integration.dave import join
 from tests.support.integration.guilds import GuildEnv
 from tests.support.integration.voice import connect_peer, open_voice_guild
@@ -186,14 +186,27 @@ async def test_the_region_of_a_channel_moves_its_room(nodes: list[Node]) -> None
         assert await call.regions(f"{guild}/regions") == REGIONS
         await call.mute_works()
         await call.choose(call.leader)
-        # Bots name regions of Discord. An unknown one counts as automatic.
-        await ann.patch(f"/channels/{call.channel}", {"rtc_region": "us-west"})
-        await wait_for_audio(call.callers, call.near.host, call.far.host)
+        await call.choose(call.near)
 
         async def can_test() -> bool:
             return bool((await ann.post("/voice/check")).body.get("routes"))
 
         await poll_until(can_test)
+
+    await in_call(nodes, test)
+
+
+async def test_an_automatic_call_starts_in_the_region_of_its_callers(nodes: list[Node]) -> None:
+    async def test(call: Call) -> None:
+        env = call.guild_env
+        created = await env.ann.post(f"/guilds/{env.guild}/channels", {"name": "near", "type": 2})
+        # By load alone, the leader's node would be the last choice.
+        users = [
+            Client(call.leader, who.id, who.token, name=who.name) for who in (env.ann, env.bob)
+        ]
+        env.clients += users
+        async with run_call(env.guild, int(created.body["id"]), *users) as callers:
+            await wait_for_audio(callers, call.leader.host)
 
     await in_call(nodes, test)
 

@@ -9,10 +9,12 @@ import socket
 import subprocess
 import sys
 import threading
+import time
+from collections import deque
 from collections.abc import Awaitable, Callable, Coroutine
 from contextlib import closing, suppress
-from functools import cache
-from typing import Any
+from functools import cache, partial
+from typing import Any, NamedTuple
 
 from tests.support.fork_server import enter_command
 from tests.support.requirements import require_program
@@ -57,6 +59,7 @@ class NetworkNamespace:
             command = [sys.executable, "-c", _AGENT, str(far.fileno())]
             self._agent = subprocess.Popen([*unshare, "-n", *command], pass_fds=[far.fileno()])
         self.pid = self._agent.pid
+        self.name = str(self.pid)
         if self._line.recv(8) != b"ready":
             self.close()
             raise OSError("cannot set up a network namespace")
@@ -108,10 +111,24 @@ def can_create_namespaces() -> bool:
         return False
 
 
+class Packet(NamedTuple):
+    """Data that has entered a connection to `place`, or that answers on one."""
+
+    sent_at: float
+    client: str
+    place: SocketAddress
+    is_answer: bool
+    data: bytes
+
+
 class NamespaceBridge:
     """Connects machines with each other, and with servers of the test. It runs in a thread."""
 
     def __init__(self) -> None:
+        self.round_trip_s = 0.0
+        """The delay between machines, or a machine and a server. It can change at any time."""
+        self.packets: list[Packet] | None = None
+        """Set this to a list to record the traffic of all connections."""
         self._loop = asyncio.new_event_loop()
         self._thread = threading.Thread(target=self._loop.run_forever, daemon=True)
         self._thread.start()
@@ -179,8 +196,8 @@ class NamespaceBridge:
         as_first.bind(at)
         as_second.bind(there)
         self._datagrams += [as_first, as_second]
-        self._loop.add_reader(as_second, _forward, as_second, as_first, there)
-        self._loop.add_reader(as_first, _forward, as_first, as_second, at)
+        self._loop.add_reader(as_second, self._forward_delayed, as_second, as_first, there)
+        self._loop.add_reader(as_first, self._forward_delayed, as_first, as_second, at)
         await self._listen(first, there, lambda: _connect(second.socket("tcp"), there, at[0]))
         await self._listen(second, at, lambda: _connect(first.socket("tcp"), at, there[0]))
 
@@ -217,8 +234,11 @@ class NamespaceBridge:
                 if place not in self._refused:
                     far_reader, far_writer = await asyncio.open_connection(sock=await connect())
                     ends.append(far_writer)
+                    _, port = writer.get_extra_info("peername")
+                    client = f"{machine.name if machine else 'test'}/{port}"
                     await asyncio.gather(
-                        _copy_stream(reader, far_writer), _copy_stream(far_reader, writer)
+                        self._copy_stream(reader, far_writer, client, place, is_answer=False),
+                        self._copy_stream(far_reader, writer, client, place, is_answer=True),
                     )
             except (OSError, asyncio.CancelledError):
                 pass
@@ -236,6 +256,49 @@ class NamespaceBridge:
             listener.setsockopt(socket.IPPROTO_TCP, option, 5)
         listener.bind(place)
         self._servers.append(await asyncio.start_server(carry, sock=listener))
+
+    async def _copy_stream(
+        self,
+        source: asyncio.StreamReader,
+        drain: asyncio.StreamWriter,
+        client: str,
+        place: SocketAddress,
+        *,
+        is_answer: bool,
+    ) -> None:
+        in_flight = deque[bytes]()
+
+        def deliver() -> None:
+            data = in_flight.popleft()  # The oldest, in case the delay has shrunk.
+            if not drain.is_closing():
+                drain.write(data)
+
+        while data := await source.read(65536):
+            if self.packets is not None:
+                self.packets.append(Packet(time.monotonic(), client, place, is_answer, data))
+            in_flight.append(data)
+            self._after_delay(deliver)
+            await drain.drain()
+        if in_flight:
+            await asyncio.sleep(self.round_trip_s)
+        raise ConnectionResetError
+
+    def _forward_delayed(
+        self, source: socket.socket, target: socket.socket, place: SocketAddress
+    ) -> None:
+        def deliver(data: bytes) -> None:
+            with suppress(OSError):
+                target.sendto(data, place)
+
+        with suppress(OSError):
+            while True:
+                self._after_delay(partial(deliver, source.recv(65536)))
+
+    def _after_delay(self, deliver: Callable[[], None]) -> None:
+        if self.round_trip_s:
+            self._loop.call_later(self.round_trip_s / 2, deliver)
+        else:
+            deliver()
 
     async def _refuse(self, place: SocketAddress, refused: bool) -> None:
         if not refused:
@@ -275,10 +338,3 @@ async def _connect(made: socket.socket, place: SocketAddress, host: str = "") ->
         made.close()
         raise
     return made
-
-
-async def _copy_stream(source: asyncio.StreamReader, drain: asyncio.StreamWriter) -> None:
-    while data := await source.read(65536):
-        drain.write(data)
-        await drain.drain()
-    raise ConnectionResetError

@@ -56,6 +56,8 @@ class Node(Server):
         """A client context that trusts the node, if it has a certificate."""
         self.machine: NetworkNamespace | None = None
         """Its own network, if `isolate_nodes` has made one."""
+        self.cables: NamespaceBridge | None = None
+        """What then connects it to the other nodes and the engines."""
 
     def start(self) -> Self:
         """Start the node. Clients reach an isolated one even during a partition."""
@@ -83,6 +85,11 @@ class Node(Server):
         """Return the answer of `/readyz`, or 0 if there is none."""
         status, text = await self._get(f"/readyz{query}", REQUEST_TIMEOUT_S)
         return status, json.loads(text)["status"] if status else ""
+
+    async def waits_for(self, reason: str) -> bool:
+        """Return whether `/readyz` gives a reason that contains this text."""
+        status, text = await self._get("/readyz")
+        return status == 503 and reason in json.loads(text).get("reason", "")
 
     async def shows(self, name: str, value: float) -> None:
         """Wait until a metric has a value."""
@@ -191,7 +198,9 @@ def isolate_nodes(nodes: Sequence[Node]) -> NamespaceBridge:
     """Give each node a machine of its own. Call this before they start."""
     cables = NamespaceBridge()
     for node in nodes:
+        node.cables = cables
         node.machine = cables.machine()
+        node.machine.name = node.env["HEARTH_CLUSTER_NAME"]
         cables.expose(node.machine, (node.host, node.port))
         for name in ("METADATA", "MESSAGES", "S3_ENDPOINT", "COUNTERS"):
             if port := urlsplit(node.env.get(f"HEARTH_STORAGE_{name}", "")).port:

@@ -165,10 +165,17 @@ class ClusterGuild:
             yield node
         await wait_balanced(self.nodes)
 
+    def gather(self) -> None:
+        """Create the guild and its users."""
+        guild_env = GuildEnv(self.nodes[0])
+        for _ in range(2 * len(self.nodes) - 2):
+            guild_env.member("cat")
+        self.people, self.guild = guild_env.clients, guild_env.guild
+
     async def traffic(self) -> Traffic:
         """Return the traffic for a new channel."""
         if not self.guild:
-            await retry_on_lease_loss(self.nodes, lambda: asyncio.to_thread(self._gather))
+            await retry_on_lease_loss(self.nodes, lambda: asyncio.to_thread(self.gather))
         channel = await self._create(f"/guilds/{self.guild}/channels")
         return Traffic(self.nodes, self.people, channel, self.proxy)
 
@@ -180,8 +187,8 @@ class ClusterGuild:
         """
         if not self._voice_channel:
             self._voice_channel = await self._create(f"/guilds/{self.guild}/channels", type=2)
-        is_owner = without is await self.at(0)
-        region = None if is_owner else without.env["HEARTH_CLUSTER_REGION"]
+        room_node = await self.at(1) if without is await self.at(0) else without
+        region = room_node.env["HEARTH_CLUSTER_REGION"]
         await self._insist("PATCH", f"/channels/{self._voice_channel}", rtc_region=region)
         pairs = zip((node for node in self.nodes if node is not without), self.people, strict=False)
         users = [Client(node, who.id, who.token, name=who.name) for node, who in pairs]
@@ -195,10 +202,8 @@ class ClusterGuild:
                     await stack.enter_async_context(run_call(*at, user, kind=ReconnectingCaller))
                 )
                 await wait_until(lambda: callers[-1].bot.state)
-            # After the last failure, the room can still be about to leave the new leader.
-            await wait_for_audio(
-                callers, *({*hosts} - {without.host} if is_owner else [without.host])
-            )
+            # After the last failure, the room can still be on another node.
+            await wait_for_audio(callers, room_node.host)
             for caller in callers:
                 caller.gap_s, caller.returns = 0.0, 0
             yield callers
@@ -217,12 +222,6 @@ class ClusterGuild:
             return await retry_at_leader(ann, self.nodes, method, place, json=body)
         finally:
             await ann.close()
-
-    def _gather(self) -> None:
-        guild_env = GuildEnv(self.nodes[0])
-        for _ in range(2 * len(self.nodes) - 2):
-            guild_env.member("cat")
-        self.people, self.guild = guild_env.clients, guild_env.guild
 
 
 def log_progress(capsys: pytest.CaptureFixture[str], progress: str) -> None:

@@ -8,6 +8,7 @@ from typing import Any
 from hearth.runtime.runtime import Runtime
 from hearth.store.sql.database import Database, Value
 from hearth.store.sql.postgres import PostgresConnection, PostgresEngine
+from hearth.store.sql.postgres_pipeline import Statement
 from tests.support.growth.meter import Meter, Site
 from tests.support.services import postgres
 
@@ -29,7 +30,6 @@ class _MeteredConnection(PostgresConnection):
         super().__init__(connection._reconnector)
         self._meter = meter
         self._session = self._reconnector.get()
-        self.raw = self._session
         self._relations = f"{{{','.join(str(oid) for (oid,) in self.command(_RELATIONS))}}}"
 
     def command(self, sql: str) -> Any:
@@ -48,14 +48,14 @@ class _MeteredConnection(PostgresConnection):
     def close(self) -> None:
         self.command("ROLLBACK")
 
-    def _run(self, sql: str, parameters: Sequence[Value] = (), **options: Any) -> Any:
+    def _add(self, sql: str, parameters: Sequence[Value]) -> Statement:
         work = self._meter.work
-        if work is None:
-            return super()._run(sql, parameters, **options)
-        before = self._count_rows()
-        cursor = super()._run(sql, parameters, **options)
-        work[Site("rows", sql)] += self._count_rows() - before
-        return cursor
+        before = 0 if work is None else self._count_rows()
+        statement = super()._add(sql, parameters)
+        self._fetch(statement, 0)
+        if work is not None:
+            work[Site("rows", sql)] += self._count_rows() - before
+        return statement
 
     def _count_rows(self) -> int:
         ((count,),) = self._session.execute(_ROWS_READ, [self._relations])

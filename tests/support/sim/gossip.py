@@ -17,6 +17,7 @@ class Machine:
         self.network, self._machines = cluster.network, cluster.machines
         self.address = NodeAddress("10.0.0.1", number)
         self.name = name or f"node{number}"
+        self.seeds = cluster.seeds
         self.clock = Clock(self.network)
         self.gossip: Gossip | None = None
         self.paused = False
@@ -28,8 +29,7 @@ class Machine:
         created = int(self.network.now * 1000) << 20 | self.network.dice.getrandbits(20)
         address = claims or self.address
         me = Node(created if id is None else id, self.name, address, version, version + 1)
-        first = [NodeAddress("10.0.0.1", number) for number in range(3)]
-        self.gossip = Gossip(me, first, self.clock.now(), self.network.dice)
+        self.gossip = Gossip(me, lambda: self.seeds, self.clock.now(), self.network.dice)
         self._wake(self.gossip)
         return self.gossip
 
@@ -83,6 +83,8 @@ class Cluster:
     def __init__(self, seed: int, count: int, loss: float = 0.1) -> None:
         self.network = Network(seed, loss)
         self.machines: dict[NodeAddress, Machine] = {}
+        self.seeds = {NodeAddress("10.0.0.1", number) for number in range(3)}
+        """The addresses in the database."""
         self.all = [Machine(self, number) for number in range(count)]
         for item in self.all:
             item.start()

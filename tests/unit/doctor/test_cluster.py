@@ -6,9 +6,11 @@ import pytest
 from msgspec.structs import replace
 
 from hearth.commands.doctor.cluster import evaluate_cluster
+from hearth.core.cluster.fitness import MAX_SKEW_S
+from hearth.core.cluster.health import DROPS_LARGE_PACKETS, FAR, SKEWED
 from hearth.core.cluster.status import ClusterStatus, NodeLoad, NodeStatus
 from hearth.core.ports.errors import StorageOpenError
-from hearth.server.cluster.join import MAX_DATABASE_SKEW_S, check_clock
+from hearth.server.cluster.join import check_clock
 
 ADDRESSES = ("10.0.0.1:7000", "10.0.0.2:7000", "10.0.0.3:7000")
 WORK = NodeLoad(("gateway", "rest", "voice", "jobs"), None, 12, 0.001, counters=True)
@@ -51,6 +53,12 @@ def test_missing_nodes_are_listed_once_as_plain_strings() -> None:
     status = replace(WELL, nodes=NODES[:2], lost_leaders=[ADDRESSES[2]])
     [missing] = status.missing_nodes(tuple(map(Configured, ADDRESSES)))
     assert (missing, type(missing)) == (ADDRESSES[2], str)
+
+
+def test_a_hostname_is_missing_unless_a_node_runs_at_one_of_its_addresses() -> None:
+    resolved = {"up:7000": ["[fd00::1]:7000", ADDRESSES[0]], "down:7000": ["10.0.0.4:7000"]}
+    status = replace(WELL, resolved=resolved)
+    assert status.missing_nodes((*resolved, "typo:7000")) == ["down:7000", "typo:7000"]
 
 
 def test_a_cluster_without_problems_needs_nothing() -> None:
@@ -104,8 +112,29 @@ def test_each_problem_has_a_remedy(
     assert todo in found.todo
 
 
+@pytest.mark.parametrize(
+    ("change", "cause"),
+    [
+        ({"fault": FAR.reason}, "remove jobs"),
+        ({"fault": SKEWED.reason, "ahead_s": 40.0, "gossips": False, "work": None}, "Synchronize"),
+        ({"fault": DROPS_LARGE_PACKETS.reason, "work": None}, "MTU"),
+        ({"gossips": False}, "Allow UDP"),
+    ],
+)
+def test_only_the_real_cause_is_named(change: dict[str, Any], cause: str) -> None:
+    nodes = [*NODES[:2], replace(NODES[2], able=False, **change)]
+    found = [item for item in evaluate_cluster(replace(WELL, nodes=nodes), ADDRESSES) if item.todo]
+    assert {("node3" in item.text, cause in item.todo) for item in found} == {(True, True)}
+
+
+def test_the_database_is_blamed_if_the_nodes_clocks_agree() -> None:
+    status = replace(WELL, ahead_s=60.0, nodes=[replace(node, ahead_s=60.0) for node in NODES])
+    found = [item.text for item in evaluate_cluster(status, ()) if item.todo]
+    assert found == ["The database's clock is 60 s behind most nodes'."]
+
+
 def test_a_node_with_a_wrong_clock_cannot_join() -> None:
-    check_clock(MAX_DATABASE_SKEW_S - 1)
+    check_clock(MAX_SKEW_S - 1)
     with pytest.raises(StorageOpenError, match="60 s ahead of the database's"):
         check_clock(60.0)
     with pytest.raises(StorageOpenError, match="60 s behind the database's"):

@@ -7,8 +7,10 @@ a topic from one of the functions below.
 from collections.abc import Collection, Iterable, Sequence
 from functools import lru_cache
 from operator import attrgetter
+from sys import intern
 
 from msgspec import Struct
+from msgspec.structs import force_setattr
 
 from hearth.core.cluster.partitions import PARTITIONS
 from hearth.core.users.presence import (
@@ -65,6 +67,10 @@ class PresenceRecord(Struct, frozen=True, gc=False, array_like=True):
     confirms: bool = False
     silent_ms: int = 0
     """Set once a client fails to confirm: how long ago it last did. A duration ignores skew."""
+
+    def __post_init__(self) -> None:
+        # A large cluster holds about twenty copies of each record.
+        force_setattr(self, "client", intern(self.client))
 
     @property
     def presence(self) -> ClientPresence:

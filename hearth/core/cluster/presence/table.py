@@ -1,6 +1,7 @@
 """The presence rows that a process or a home holds, indexed by user and by topic."""
 
 from collections.abc import Collection, Iterable, Sequence
+from functools import lru_cache
 
 from msgspec.structs import replace
 
@@ -15,6 +16,9 @@ from hearth.core.users.presence import SharedPresence
 
 MAX_SCANNED_TOPICS = 32
 """A tuple is much smaller than a set, but a bot can be in thousands of guilds."""
+
+_intern_origin = lru_cache(4096)(int)
+"""Lets the rows of one process share their origin."""
 
 
 class PresenceTable:
@@ -72,7 +76,7 @@ class PresenceTable:
         after = [other for other in before if other is not old]
         if topics:
             compact = tuple(topics) if len(topics) <= MAX_SCANNED_TOPICS else topics
-            after.append(replace(row, topics=compact))
+            after.append(replace(row, origin=_intern_origin(row.origin), topics=compact))
         if after:
             self.users[user_id] = tuple(after)
         else:

@@ -44,6 +44,16 @@ revocations: ContextVar[list[Commit]] = ContextVar("revocations")
 """Collects the current call's broadcasts that revoke access."""
 
 
+class CallEffects(Struct, gc=False):
+    """How a call has changed state. The log's writer publishes what it has appended."""
+
+    has_appended: bool = False
+    has_published: bool = False
+
+
+call_effects: ContextVar[CallEffects | None] = ContextVar("call_effects", default=None)
+
+
 class _Route(Struct, gc=False):
     """Where the parts of a commit go. This depends on who was a member before it."""
 
@@ -78,6 +88,7 @@ class ClusterBus(MemoryBus):
         self._runtime, self._aggregates = runtime, runtime.aggregates
         self.digests = DigestWriter(self.publisher, runtime.aggregates)
         runtime.before_batch_hooks.append(self._publish_heads)
+        runtime.on_append = _note_append
 
     def next_sequence(self, aggregate_id: int) -> int:
         """Return a sequence above that of every earlier record, and not above any later one."""
@@ -120,6 +131,8 @@ class ClusterBus(MemoryBus):
 
     def publish(self, commit: Commit) -> None:
         """Deliver `commit` to all processes that need it."""
+        if (effects := call_effects.get()) is not None:
+            effects.has_published = True
         aggregate = self._aggregates.get(commit.aggregate_id)
         is_nested = bool(self._routes)
         self._routes.append(_route(commit, None if aggregate is None else aggregate.snapshot))
@@ -192,6 +205,11 @@ class ClusterBus(MemoryBus):
             if aggregate_id in self._aggregates:
                 heads = [channel_head(log, i, with_pins=changed) for i, changed in pins.items()]
                 self.add(aggregate_id, HeadsChanged(self.next_sequence(aggregate_id), heads))
+
+
+def _note_append() -> None:
+    if (effects := call_effects.get()) is not None:
+        effects.has_appended = True
 
 
 def _revokes_access(broadcast: Commit) -> bool:

@@ -86,10 +86,18 @@ class BusRecovery:
         self._unpublished: dict[int, list[Replayed | Interrupted]] = {}
         self._lost_at: dict[int, float] = {}
         """When partitions were found to be unrecoverable."""
+        self._published: dict[int, Checkpoint] = {}
+        """Each partition's checkpoint without this leader's guards. It is always safe to store."""
         self._committing: list[int] = []
         self._changing_users: list[int] = []
+        self._ended_guards: list[tuple[list[int], Collection[int]]] = []
+        """The IDs that leave those two lists, once all records so far are published."""
+        self._stored_committing: set[int] = set()
+        """The aggregates that the stored checkpoints are known to name."""
         self._changed: set[int] = set()
-        self._lock = asyncio.Lock()
+        """The partitions whose checkpoints can advance."""
+        self._unsaved: set[int] = set()
+        self._advancing, self._saving = asyncio.Lock(), asyncio.Lock()
         self._wake = asyncio.Event()
         bus.on_row = self._changed.add
         runtime.on_loaded = self._on_loaded
@@ -121,32 +129,62 @@ class BusRecovery:
     def save_all_soon(self) -> None:
         """Rewrite all checkpoints, because the broker may have lost them."""
         self._changed.update(self._bus.rows)
+        self._stored_committing.clear()
 
     async def flush(self) -> None:
         """Wait until the broker has all records and checkpoints."""
         await self._bus.publisher.flush()
-        await _retry(self._save)
+        await _retry(self._advance)
 
-    async def _save(self) -> None:
-        async with self._lock:
-            checkpoints = {p: self._checkpoint(p) for p in self._changed if p in self._bus.rows}
+    async def _advance(self) -> None:
+        """Move the changed checkpoints past everything that has been published."""
+        async with self._advancing:
+            rows, ended_count = self._bus.rows, len(self._ended_guards)
+            checkpoints = {
+                partition: self._inherited.get(partition) or Checkpoint(rows[partition], [])
+                for partition in self._changed & rows.keys()
+            }
             self._changed.clear()
             try:
-                if checkpoints:
-                    await self._bus.publisher.flush()
-                    await self._store(checkpoints)
+                await self._bus.publisher.flush()
+                self._published |= {p: each for p, each in checkpoints.items() if p in rows}
+                self._remove_guards(ended_count)
+                if self._is_durable:
+                    await self._save(checkpoints.keys())
+                await self._announce({p: each.row for p, each in checkpoints.items() if each.row})
             except BaseException:
                 self._changed.update(checkpoints)
                 raise
 
-    async def _store(self, checkpoints: Mapping[int, Checkpoint]) -> None:
-        rows = {partition: each.row for partition, each in checkpoints.items() if each.row}
-        if self._is_durable:
+    def _remove_guards(self, count: int) -> None:
+        for pending, ids in self._ended_guards[:count]:
+            for id in ids:
+                pending.remove(id)
+        del self._ended_guards[:count]
+        self._stored_committing.intersection_update(self._committing)
+
+    async def _save(self, partitions: Collection[int]) -> None:
+        """Store checkpoints. Callers that wait for the same write share the next one."""
+        self._unsaved.update(partitions)
+        async with self._saving:
+            if self._unsaved.isdisjoint(partitions):
+                return
+            checkpoints = {p: self._checkpoint(p) for p in self._unsaved if p in self._published}
+            self._unsaved.clear()
             values = [
                 CacheEntry(_name(partition), msgspec.msgpack.encode(checkpoint), CHECKPOINT_TTL_S)
                 for partition, checkpoint in checkpoints.items()
             ]
-            await self._broker.put(GROUP, values)
+            try:
+                await self._broker.put(GROUP, values)
+            except BaseException:
+                self._unsaved.update(checkpoints)
+                raise
+            stored = {id for checkpoint in checkpoints.values() for id in checkpoint.committing}
+            self._stored_committing |= stored.intersection(self._committing)
+
+    async def _announce(self, rows: dict[int, int]) -> None:
+        if self._is_durable:
             announced = self._announced_rows
             rows = {p: row for p, row in rows.items() if row >= announced.get(p, 0) + PROGRESS_ROWS}
             announced |= rows
@@ -156,9 +194,9 @@ class BusRecovery:
             self._bus.publisher.add(BROADCAST, Progress(0, rows))
 
     def _checkpoint(self, partition: int) -> Checkpoint:
-        base = self._inherited.get(partition) or Checkpoint(self._bus.rows[partition], [])
-        committing = [each for each in self._committing if partition_of(each) == partition]
-        return Checkpoint(base.row, base.committing + committing, [*self._changing_users])
+        base = self._published[partition]
+        committing = {each for each in self._committing if partition_of(each) == partition}
+        return Checkpoint(base.row, [*committing.union(base.committing)], [*self._changing_users])
 
     def _guard_commit(self, aggregate_id: int) -> AbstractAsyncContextManager[None]:
         """Keep an aggregate in its checkpoint from before a transaction until it is published."""
@@ -166,7 +204,7 @@ class BusRecovery:
 
     def _guard_accounts(self, commit: Commit) -> AbstractAsyncContextManager[None]:
         """Do the same for a commit's users. Any checkpoint will do, because all are taken over."""
-        user_ids, led = changed_user_ids(commit), self._bus.rows
+        user_ids, led = changed_user_ids(commit), self._published
         if not user_ids or not led:
             return nullcontext()
         own = partition_of(commit.aggregate_id)
@@ -178,18 +216,19 @@ class BusRecovery:
     ) -> AsyncGenerator[None]:
         if not self._bus.publisher.is_available:
             raise bus_unavailable()
+        # While an aggregate's previous commit is being published, its checkpoint still names it.
+        is_stored = pending is self._committing and self._stored_committing.issuperset(ids)
         pending.extend(ids)
-        self._changed.add(partition)
         try:
             try:
-                async with asyncio.timeout(SAVE_TIMEOUT_S):
-                    await self._save()
+                if not is_stored:
+                    async with asyncio.timeout(SAVE_TIMEOUT_S):
+                        await self._save([partition])
             except (TimeoutError, StorageUnavailableError):
                 raise bus_unavailable() from None
             yield
         finally:
-            for id in ids:
-                pending.remove(id)
+            self._ended_guards.append((pending, ids))
             self._changed.add(partition)
             self._wake.set()
 
@@ -271,7 +310,8 @@ class BusRecovery:
             bus.add(aggregate.id, replace(whole, sequence=bus.next_sequence(aggregate.id)))
 
     def _on_released(self, partitions: Set[int]) -> None:
-        for table in self._bus.epochs, self._bus.rows, self._inherited_rows, self._lost_at:
+        bus = self._bus
+        for table in bus.epochs, bus.rows, self._published, self._inherited_rows, self._lost_at:
             for partition in partitions:
                 table.pop(partition, None)
         if self._changing_users:

@@ -13,6 +13,7 @@ import msgspec
 
 from hearth.core.cluster.partitions import partition_of
 from hearth.core.commits import Commit, decode_commit
+from hearth.core.empty import EMPTY
 from hearth.core.errors import ApiError
 from hearth.core.fingerprints import fingerprint, fingerprint_format
 from hearth.core.guilds.models import Snapshot
@@ -99,7 +100,7 @@ class Replica:
         self.held: list[tuple[Position, Entry]] | None = []
         """Entries that wait for a snapshot."""
         self.is_comparing = self.is_lost = False
-        self.joins: dict[int, int] = {}
+        self.joins: dict[int, int] = EMPTY
         """The users who wait for this replica to load, each with the sequence of their join."""
         self.missed: Sequence[Replayed] = ()
         """Messages that were lost with a leader and the broker, to follow the next fingerprint."""
@@ -146,7 +147,7 @@ class ReplicaFeed:
         )
         """Called once the hub has an entry of an aggregate or user. None starts a replica."""
         self.on_digested_entry: Callable[[Replica, Entry], None] = lambda replica, entry: None
-        self._by_partition = defaultdict[int, set[Replica]](set)
+        self._by_partition = defaultdict[int, list[Replica]](list)
         self._loading: set[int] = set()
         hub.runtime.on_loaded = self._on_installed
         hub.runtime.confirm_replica = lambda aggregate: self.confirm(aggregate.id, is_urgent=True)
@@ -176,11 +177,8 @@ class ReplicaFeed:
             self._loading.discard(aggregate_id)
         replica.sequence, replica.row = seed.sequence, seed.row
         replica.complete_from = min(replica.joins.values(), default=seed.sequence)
-        replica.epoch, replica.joins = epoch_of(seed.sequence), {}
+        replica.epoch, replica.joins = epoch_of(seed.sequence), EMPTY
         replica.first_epoch = replica.epoch
-        for head in seed.heads:
-            if snapshot is not None and (channel := snapshot.channel(head.channel_id)):
-                head.channel_id = channel.id  # Equal IDs share one object.
         self._update_heads(replica, seed.heads)
         for record in early:
             is_due = replica.complete_from <= record.sequence < seed.sequence
@@ -196,9 +194,10 @@ class ReplicaFeed:
         replica = self.followed.get(aggregate_id)
         if replica is not None and self._is_evicted(replica):
             self._forget(replica)
-        replica = self.followed.setdefault(aggregate_id, Replica(aggregate_id))
-        self._by_partition[partition_of(aggregate_id)].add(replica)
-        return replica
+        if aggregate_id not in self.followed:
+            replica = self.followed[aggregate_id] = Replica(aggregate_id)
+            self._by_partition[partition_of(aggregate_id)].append(replica)
+        return self.followed[aggregate_id]
 
     async def _fetch(self, aggregate_id: int) -> tuple[ReplicaSeed, Snapshot | None]:
         """Return the leader's snapshot, once all earlier entries have arrived."""
@@ -258,13 +257,14 @@ class ReplicaFeed:
         if user_id in self._hub.dms.users.get(replica.id, ()) and replica.aggregate is not None:
             pass  # The DM's own topic or a login was first.
         elif replica.aggregate is None:
+            replica.joins = replica.joins or {}
             replica.joins.setdefault(user_id, sequence)
         elif isinstance(notice.save[0], Recipient) and sequence < replica.complete_from:
             self._hub.invalidate_user(user_id)  # The replica was loaded without those events.
         self._hub.receive_join(notice)
 
     def _fail_joins(self, replica: Replica) -> None:
-        joins, replica.joins = replica.joins, {}
+        joins, replica.joins = replica.joins, EMPTY
         for user_id in joins:
             self._hub.invalidate_user(user_id)
 

@@ -36,6 +36,9 @@ MAX_STALENESS_S = 3.0
 REVOCATION_DELAY_S = 0.25
 """Calls and logins see every broadcast that is older than this."""
 
+KEEP_FRESH_S = 10.0
+"""How long after a client's call a leader checks the broadcast topic ahead of the next one."""
+
 SWEEP_HEARTBEATS = 600
 """Every topic is synced within this many heartbeats, which also keeps its stream from expiring."""
 
@@ -118,12 +121,18 @@ class Subscriber:
         self._resets = 0
         self._behind: dict[Topic, float] = {}
         """Topics that may have missed entries, each with `_pinged_at` from before that."""
+        self._fell_behind: set[Topic] = set()
+        """Topics that have missed entries since the current round began, and need the next one."""
         self._pinged_at = time.monotonic()
-        """The other topics have every entry from before this time."""
+        """Topics that are not behind have every entry from before this time."""
         self._round_waiters: list[asyncio.Future[None]] = []
         self._entry_waiters: dict[Topic, asyncio.Event] = {}
         self._wake = asyncio.Event()
         self._synced_at = -inf
+        self._running_check: tuple[float, list[asyncio.Future[None]]] | None = None
+        """The start and the waiters of the current round, if it has the broadcast topic."""
+        self._fresh_until = -inf
+        self._fresh_timer: asyncio.TimerHandle | None = None
         self._failing_since: float | None = None
         self._logged_errors: set[str] = set()
 
@@ -201,7 +210,7 @@ class Subscriber:
         """Sync topics that are or were paused, and count them as behind until then."""
         for topic in topics:
             self._behind.setdefault(topic, self._pinged_at - MAX_PAUSED_LAG_S)
-        self._schedule(topics)
+        self._mark_behind(topics)
 
     def advance(self, topic: Topic, position: Position, entry: Entry | None) -> None:
         """Deliver an entry from a digest, which stands for everything up to `position`."""
@@ -226,12 +235,39 @@ class Subscriber:
         age_s = time.monotonic() - self._synced_at
         if age_s >= REVOCATION_DELAY_S and not self.is_down:
             try:
-                await self.sync([BROADCAST])
+                await self._await_recent_check()
             except ApiError:
                 return False
-        elif age_s >= REVOCATION_DELAY_S * 0.75:
-            self._schedule([BROADCAST])  # A busy leader's calls never wait.
+        elif age_s >= REVOCATION_DELAY_S * 0.75 and self._running_check is None:
+            self._schedule([BROADCAST])  # A busy process's calls never wait.
         return await self.check_current(seen)
+
+    async def _await_recent_check(self) -> None:
+        """Join the current round if it began late enough to see every acknowledged revocation."""
+        started_at, waiters = self._running_check or (-inf, [])
+        if time.monotonic() - started_at >= REVOCATION_DELAY_S:
+            await self.sync([BROADCAST])
+        else:
+            waiters.append(done := asyncio.get_running_loop().create_future())
+            await done
+
+    def keep_fresh(self) -> None:
+        """Check the broadcast topic so often that `check_revocations` needn't wait, for a while."""
+        self._fresh_until = time.monotonic() + KEEP_FRESH_S
+        if self._fresh_timer is None:
+            self._check_ahead()
+
+    def _check_ahead(self) -> None:
+        self._fresh_timer = None
+        now, interval_s = time.monotonic(), REVOCATION_DELAY_S / 2
+        if now >= self._fresh_until:
+            return
+        checked_at = self._synced_at if self._running_check is None else self._running_check[0]
+        if now >= checked_at + interval_s:
+            self._schedule([BROADCAST])
+            checked_at = now
+        delay_s = checked_at + interval_s - now
+        self._fresh_timer = asyncio.get_running_loop().call_later(delay_s, self._check_ahead)
 
     async def require_current(self) -> None:
         """Raise a 503 unless the caches and replicas of this process can be trusted."""
@@ -319,6 +355,7 @@ class Subscriber:
     def _mark_behind(self, topics: Sequence[Topic]) -> None:
         for topic in topics:
             self._behind.setdefault(topic, self._complete_until(topic))
+        self._fell_behind.update(topics)
         self._schedule(topics)
 
     def _complete_until(self, topic: Topic) -> float:
@@ -355,21 +392,25 @@ class Subscriber:
                 if self._backlog:
                     await asyncio.sleep(0)  # An in-memory broker never yields.
         finally:
+            self._fresh_until = -inf
             await self._subscription.close()
 
     async def _run_round(self) -> None:
         due, self._due = self._due, set[Topic]()
+        self._fell_behind.clear()
         waiters, self._round_waiters = self._round_waiters, []
         started_at = time.monotonic()
         if self._failing_since is None:
             due.update(islice(self._backlog, SUBSCRIBE_BATCH_SIZE))
         resets = self._resets
+        self._running_check = (started_at, waiters) if BROADCAST in due else None
         try:
             # Revocations come first, so that an ended session gets none of the missed events.
             topics = iter(sorted(due, key=lambda topic: topic != BROADCAST))
             while batch := [*islice(topics, SUBSCRIBE_BATCH_SIZE)]:
                 await self._sync_batch(batch)
         except Exception as error:
+            self._running_check = None
             if self._failing_since is None:
                 self._failing_since, self._logged_errors = started_at, set[str]()
             if str(error) not in self._logged_errors:
@@ -384,12 +425,13 @@ class Subscriber:
             self._mark_behind([*(due & self._cursors.keys())])
             await asyncio.sleep(RETRY_DELAY_S)
             return
-        self._failing_since = None
+        self._failing_since = self._running_check = None
         if resets == self._resets:  # Otherwise these subscriptions may be gone again.
             self._backlog -= due
         if self._backlog:
             self._wake.set()
-        for topic in due - self._due - self._backlog:
+        # A mere request for another round must not count, because a busy process always has one.
+        for topic in due - self._fell_behind - self._backlog:
             self._behind.pop(topic, None)
         if BROADCAST in due:
             self._synced_at = started_at

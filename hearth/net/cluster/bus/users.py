@@ -1,5 +1,7 @@
 """Follows the topics of the users who have a session in a worker."""
 
+import asyncio
+
 from hearth.core.commits import Commit, decode_commit
 from hearth.core.ports.broker import Position, Topic
 from hearth.core.users.models import User
@@ -18,8 +20,10 @@ class UserFeed:
 
     async def follow(self, user_id: int) -> None:
         """Deliver a user's events from now on. The user needs a pending session. Raises a 503."""
-        await self._subscriber.follow(user_topic(user_id))
-        await self._subscriber.check_revocations(None)  # The token may be from a stale cache.
+        await asyncio.gather(
+            self._subscriber.follow(user_topic(user_id)),
+            self._subscriber.check_revocations(None),  # The token may be from a stale cache.
+        )
         await self._subscriber.require_current()
 
     def sweep(self) -> None:

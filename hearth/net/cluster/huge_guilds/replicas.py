@@ -1,4 +1,4 @@
-"""In a worker: fetches the members that partial replicas need, and evicts the others."""
+"""In a worker: keeps replicas small. It fetches and evicts members, and packs channels."""
 
 import asyncio
 from collections import Counter
@@ -11,6 +11,7 @@ from hearth.actions.guilds.partial_replicas import MemberFetch, fetch_member_ids
 from hearth.actions.users.gateway import MemberRequestResult
 from hearth.core.commits import Commit
 from hearth.core.errors import UNKNOWN_GUILD, ApiError
+from hearth.core.guilds.channel_table import ChannelTable
 from hearth.core.guilds.members import Member, member_object
 from hearth.core.guilds.models import Snapshot
 from hearth.core.guilds.partial import (
@@ -70,11 +71,12 @@ class PartialReplicas:
         self._gateway, hub = gateway, gateway.hub
         self._hub, self._runtime, self._presence = hub, hub.runtime, hub.runtime.presence
         self._demands: dict[Aggregate, _Demand] = {}
-        """The replicas that may hold members whom nobody needs."""
+        """The replicas that may hold members whom nobody needs, or unpacked channels."""
         self._rosters = Rosters(hub.runtime)
         self._long_responses = Counter[Session]()
         hub.members = self
         hub.runtime.huge_guilds.load_member = self.load_member
+        hub.runtime.load_hooks.append(_pack_channels)
         hub.runtime.receivers.append(self._on_commit)
 
     async def load_guilds(self, session: Session, guild_ids: Iterable[int]) -> list[Aggregate]:
@@ -122,7 +124,9 @@ class PartialReplicas:
                 batches = self._demand(replica).batches
                 await asyncio.shield(batches.add(user_id, partial(self._add, replica)))
             if user_id in snapshot.members:
-                self._demand(replica).recent.add(user_id)
+                # A login protects its member from eviction, so most replicas never get a `_Demand`.
+                if not snapshot.is_partial or user_id not in self._hub.pending_sessions:
+                    self._demand(replica).recent.add(user_id)
                 if with_all or self._is_shared(snapshot):
                     await self._fill(replica)
             if self._runtime.aggregates.get(guild_id) is replica and replica.version != UNCONFIRMED:
@@ -192,9 +196,11 @@ class PartialReplicas:
     def _on_commit(
         self, aggregate: Aggregate | None, before: VisibilityIndex | None, commit: Commit
     ) -> None:
-        if commit.members and aggregate is not None and (commit.save or commit.delete):
+        if aggregate is None or not (commit.save or commit.delete):
+            return
+        if commit.members or commit.changes_visibility:
             self._demand(aggregate)
-        if commit.delete and aggregate is not None and (demand := self._demands.get(aggregate)):
+        if commit.delete and (demand := self._demands.get(aggregate)):
             for departed in demand.fetches.values():
                 departed.update(row.user_id for row in commit.delete if isinstance(row, Member))
 
@@ -203,6 +209,7 @@ class PartialReplicas:
     def sweep(self) -> None:
         """Evict the members that have no session here and were not used since the last sweep."""
         for replica, demand in [*self._demands.items()]:
+            _pack_channels(replica)
             if demand.filling.locked() or demand.fetches:
                 continue
             snapshot, is_loaded = (
@@ -298,6 +305,13 @@ class PartialReplicas:
         # A lazy event stays out of the session journal, which a million members would flood.
         build = partial(ready.build_chunk, session, request, index, members, presences)
         self._hub.send(session, build() if ready.chunk_count(request) == 1 else LazyPayload(build))
+
+
+def _pack_channels(replica: Aggregate) -> None:
+    """Pack a guild's channels. A commit that changes one unpacks them until the next sweep."""
+    snapshot, visibility = replica.snapshot, replica.visibility
+    if snapshot and visibility and not isinstance(snapshot.channels, ChannelTable):
+        snapshot.channels = ChannelTable(snapshot.channels, visibility.channel_ids)
 
 
 def _is_partial(replica: Aggregate) -> bool:

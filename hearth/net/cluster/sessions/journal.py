@@ -56,6 +56,8 @@ class _Tracked(Struct):
     """The number of the last event in the journal."""
     cohorts: tuple[Cohort, ...] | None = None
     """The cohorts when the session was last described. None if it must be described again."""
+    claim: bytes | None = None
+    """The location value in that description."""
 
 
 class SessionJournal:
@@ -80,7 +82,7 @@ class SessionJournal:
         self._cycle_ends, self._cycle_bytes = -inf, 0
         self._retry_at = -inf
         self._due = asyncio.Event()
-        self._hub.pump.defer_to(self._due.set)
+        self._hub.pump.defer_to(self._due.set, self._flush)
         gateway.on_session_changed = self.track
         gateway.runtime.receivers.append(self._on_commit)
         client.replicas.on_applied = self._on_applied
@@ -92,6 +94,17 @@ class SessionJournal:
                 self._tracked[session] = _Tracked(next(self._slots), session.base)
             self._tracked[session].cohorts = None
             self._hub.pump.mark_dirty(session)
+
+    def _flush(self, session: Session) -> None:
+        """Let a session that was just claimed skip the wait for its first record.
+
+        Until that record is stored, a crash ends the session whatever its client has received. The
+        record then has these events too.
+        """
+        self._hub.pump.mark_dirty(session)
+        tracked = self._tracked.get(session)
+        if tracked is not None and tracked.claim != self._claims.get(session.id):
+            self._hub.pump.write_now(session)
 
     def forget(self, session: Session) -> None:
         """Record that a session has left this worker."""
@@ -167,8 +180,8 @@ class SessionJournal:
             if tracked.cohorts is not session.cohorts or tracked.recorded < session.base:
                 tracked.cohorts = session.cohorts
                 tracked.recorded = max(tracked.recorded, session.base)
-                claim = self._claims.get(session.id)
-                builder.add_state(session, tracked.slot, claim, tracked.recorded)
+                tracked.claim = self._claims.get(session.id)
+                builder.add_state(session, tracked.slot, tracked.claim, tracked.recorded)
             events = tuple(session.events[tracked.recorded - session.base :])
             tracked.recorded += len(events)
             slots, recipients = deliveries.get(events) or deliveries.setdefault(events, ([], []))

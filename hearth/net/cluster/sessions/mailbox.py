@@ -80,6 +80,8 @@ class Mailbox:
         self._outbox = Batcher[Publication](tasks, MAILBOX, BATCH_SIZE, sequential=True)
         self._producer, self._numbers = secrets.randbits(62), count(1)
         self._replies: dict[int, asyncio.Future[bytes]] = {}
+        self._peers: set[int] = set()
+        """The workers whose heartbeat was there at the last check."""
         self._is_connected = self._was_connected = False
         self._recovered_at = -inf
         self.losses = 0
@@ -105,9 +107,22 @@ class Mailbox:
             self._is_connected = self._was_connected = True
         await self._broker.put(MAILBOX, [CacheEntry(b"%d" % self._worker, b"", HEARTBEAT_TTL_S)])
 
-    async def is_alive(self, worker: int) -> bool:
-        """Return whether a worker may still reply. Raises `StorageUnavailableError`."""
-        return await self._broker.get(MAILBOX, [b"%d" % worker]) != [None]
+    async def send_if_alive(self, worker: int, message: Message) -> bool:
+        """Return whether a worker may still reply to a message. Raises `StorageUnavailableError`.
+
+        Only a known worker gets the message before its heartbeat is read. A client can make up the
+        worker in a session ID, and each new topic takes memory in the broker.
+        """
+        is_known = worker in self._peers
+        if is_known:
+            self.send(worker, message)
+        if await self._broker.get(MAILBOX, [b"%d" % worker]) == [None]:
+            self._peers.discard(worker)
+            return False
+        if not is_known:
+            self._peers.add(worker)
+            self.send(worker, message)
+        return True
 
     def send(self, worker: int, message: Message) -> None:
         """Send a message in the background."""

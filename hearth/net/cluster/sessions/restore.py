@@ -8,17 +8,25 @@ so each event is decoded and encoded only once.
 import asyncio
 import logging
 from collections.abc import Sequence
+from contextlib import suppress
 from math import inf
+from typing import NamedTuple
 
 from hearth.actions.voice.placement import adopt_voice
 from hearth.core.errors import SHUTTING_DOWN, ApiError
 from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.dms.models import Recipient
 from hearth.core.ports.broker import Position, Topic
-from hearth.core.ports.errors import StorageUnavailableError
+from hearth.core.ports.errors import StorageError, StorageUnavailableError
 from hearth.core.voice.events import VoiceStateUpdate
 from hearth.core.voice.models import SavedVoiceStates
-from hearth.net.cluster.bus.records import USER, aggregate_topic, begins_history, read_entry
+from hearth.net.cluster.bus.records import (
+    USER,
+    aggregate_topic,
+    begins_history,
+    read_entry,
+    user_topic,
+)
 from hearth.net.cluster.client import ClusterClient
 from hearth.net.cluster.sessions.records import Checkpoint, followed_dms
 from hearth.net.cluster.sessions.replay import (
@@ -46,6 +54,18 @@ SPLIT_RECOVERY_S = 30.0
 
 CHANGES_PER_STEP = 50
 """How many commits are replayed per event loop iteration."""
+
+
+class Memberships(NamedTuple):
+    """A user's guilds and DMs. Later joins follow `position` in the user's topic."""
+
+    user_id: int
+    guild_ids: list[int]
+    dm_ids: list[int]
+    position: Position | None
+
+
+Prefetch = asyncio.Task[Memberships | None]
 
 
 class ReplayedArrival(Arrival):
@@ -80,13 +100,47 @@ class SessionRestorer:
             gateway.runtime.tasks, "restore-sessions", BATCH_SIZE, sequential=True
         )
 
-    async def restore(self, arrival: ReplayedArrival) -> None:
+    def prefetch(self, token: bytes) -> Prefetch:
+        """Start reading what `restore` needs apart from the checkpoint."""
+
+        async def read() -> Memberships | None:
+            if (caller := self._runtime.tokens.cached(token)) is not None:
+                with suppress(ApiError, StorageError):  # `restore` tries again.
+                    return await self._read_memberships(caller.user_id)
+            return None
+
+        return self._runtime.tasks.start(read(), name="prefetch-session")
+
+    def preload(self, prefetch: Prefetch) -> None:
+        """Start loading the replicas of a session whose checkpoint is on its way."""
+
+        async def load() -> None:
+            found = await asyncio.shield(prefetch)
+            if found is None or self._runtime.user(found.user_id).bot:
+                return  # Only a bot's checkpoint tells its shard.
+            self._runtime.presence.prefetch([found.user_id])
+            with suppress(ApiError, StorageError):
+                await self._runtime.load_aggregates([*found.guild_ids, *found.dm_ids])
+
+        self._runtime.tasks.start(load(), name="prefetch-session")
+
+    async def _read_memberships(self, user_id: int) -> Memberships:
+        assert self._hub.follow_user is not None
+        await self._hub.follow_user(user_id)
+        position = self._client.position(user_topic(user_id))
+        guild_ids, dm_ids = await self._runtime.metadata.aggregate_ids(user_id)
+        return Memberships(user_id, guild_ids, dm_ids, position)
+
+    async def restore(self, arrival: ReplayedArrival, prefetch: Prefetch) -> None:
         """Add a session to the hub, with the events that it has missed.
 
         Raises `GapError`, or an `ApiError` or `StorageUnavailableError` that is worth a retry.
         """
         session, checkpoint = arrival.session, arrival.checkpoint
-        await self._load(arrival)
+        # The arrival has missed the revocations that came while its checkpoint was fetched.
+        if session.token in self._runtime.tokens.revoked:
+            raise GapError("its token was revoked")
+        await self._load(arrival, prefetch)
         await asyncio.shield(self._batches.add(arrival, self._restore_batch))
         if arrival.error is not None:
             raise arrival.error
@@ -108,18 +162,21 @@ class SessionRestorer:
         for call in arrival.lost_calls:
             self._runtime.tasks.start(self._rejoin(arrival, call), name="rejoin-voice")
 
-    async def _load(self, arrival: ReplayedArrival) -> None:
+    async def _load(self, arrival: ReplayedArrival, prefetch: Prefetch) -> None:
         """Follow the session's old and current topics, at least as far as its checkpoint."""
         runtime, session, state = self._runtime, arrival.session, arrival.checkpoint.state
-        assert self._hub.follow_user is not None
-        await self._hub.follow_user(session.user_id)
-        current = await runtime.metadata.ready_data(session.user_id, bot=True)
+        found = await asyncio.shield(prefetch)
+        position = self._client.position(user_topic(session.user_id))
+        # An entry that came before the arrival began to watch may have been a join.
+        if found is None or position is None or position != found.position:
+            found = await self._read_memberships(session.user_id)
+        await self._client.subscriber.require_current()
         guild_ids = {*state.saved.guilds}
-        guild_ids.update(i for i in current.guild_ids if in_shard(i, session.shard))
+        guild_ids.update(i for i in found.guild_ids if in_shard(i, session.shard))
         await runtime.load_aggregates([*guild_ids, *state.dm_ids])
         for topic, position in arrival.checkpoint.positions.items():
             await self._client.subscriber.catch_up(topic, position)
-        await arrival.load(guild_ids, current.private_ids)
+        await arrival.load(guild_ids, found.dm_ids)
 
     async def _restore_batch(self, arrivals: list[ReplayedArrival]) -> None:
         cut = _Cut()

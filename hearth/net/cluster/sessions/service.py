@@ -25,7 +25,7 @@ from hearth.net.cluster.sessions.records import (
     RecordedSessions,
     SessionRecord,
 )
-from hearth.net.cluster.sessions.restore import ReplayedArrival, SessionRestorer
+from hearth.net.cluster.sessions.restore import Prefetch, ReplayedArrival, SessionRestorer
 from hearth.net.gateway.arrivals import GapError
 from hearth.net.gateway.connection import Gateway
 from hearth.net.gateway.session import RESUME_TIMEOUT_S, Session
@@ -105,8 +105,9 @@ class ClusterSessions(SessionMover):
                 request = Request(self._worker, number, session_id, _AFTER_ALL_EVENTS)
                 async with asyncio.timeout(FETCH_TIMEOUT_S):
                     while not reply.done() and not location.is_parked:
-                        if not await self._ask(location.worker, request, reply):
+                        if not await self._send(location.worker, request):
                             break
+                        await asyncio.wait([reply], timeout=REPLY_TIMEOUT_S)
             if await self._locations.find([session_id]) != [location]:
                 return b"moved"
         except (StorageUnavailableError, TimeoutError):
@@ -116,20 +117,23 @@ class ClusterSessions(SessionMover):
     # The new worker
 
     async def _try_fetch(self, session_id: str, token: bytes, seq: int) -> bool:
+        is_local = session_id in self._gateway.sessions
+        prefetch = None if is_local else self._restorer.prefetch(token)
         [location] = await self._locations.find([session_id])
         if (session := self._gateway.sessions.get(session_id)) is not None:
             if self._locations.is_ours(session_id, location):
                 return session.token != token or await self._claim(session, location)
             self._gateway.release(session)  # It has moved on, perhaps while this worker was frozen.
         was_recovering = self._mailbox.is_recovering
+        prefetch = prefetch or self._restorer.prefetch(token)
         async with asyncio.timeout(FETCH_TIMEOUT_S):
-            checkpoint = await self._find_checkpoint(session_id, seq, location)
+            checkpoint = await self._find_checkpoint(session_id, seq, location, prefetch)
         if checkpoint is None or checkpoint.state.saved.token != token:
             if was_recovering or await self._locations.find([session_id]) != [location]:
                 return False
             raise GapError("no worker has its events")
         with ReplayedArrival(self._gateway, checkpoint) as arrival:
-            await self._restorer.restore(arrival)
+            await self._restorer.restore(arrival, prefetch)
             if self._gateway.closing or not await self._claim(arrival.session, location):
                 return False
             self._restorer.activate(arrival)
@@ -147,7 +151,9 @@ class ClusterSessions(SessionMover):
         self._gateway.on_session_changed(session)
         return True
 
-    async def _find_checkpoint(self, session_id: str, seq: int, at: Location) -> Checkpoint | None:
+    async def _find_checkpoint(
+        self, session_id: str, seq: int, at: Location, prefetch: Prefetch
+    ) -> Checkpoint | None:
         def select(sessions: RecordedSessions) -> Checkpoint | None:
             return sessions.checkpoint(session_id, seq, at.value, self._lineage)
 
@@ -161,20 +167,18 @@ class ClusterSessions(SessionMover):
         with self._mailbox.expect_reply() as (number, reply):
             request = Request(self._worker, number, session_id, seq)
             while True:
-                is_alive = await self._ask(at.worker, request, reply)
+                if is_alive := await self._send(at.worker, request):
+                    # Not earlier: after a restart, all clients would bypass the login queue.
+                    self._restorer.preload(prefetch)
+                    await asyncio.wait([reply], timeout=REPLY_TIMEOUT_S)
                 if reply.done():
                     return select(RecordedSessions(filter(None, [reply.result()])))
                 if (found := select(await self._read_journal(at.worker))) or not is_alive:
                     return found
 
-    async def _ask(self, worker: int, request: Request, reply: asyncio.Future[bytes]) -> bool:
-        """Send a request and wait briefly. Return False if the worker is gone."""
-        if await self._mailbox.is_alive(worker):
-            self._mailbox.send(worker, request)
-        elif not self._mailbox.is_recovering:
-            return False
-        await asyncio.wait([reply], timeout=REPLY_TIMEOUT_S)
-        return True
+    async def _send(self, worker: int, request: Request) -> bool:
+        """Send a request. Return False if the worker is gone."""
+        return await self._mailbox.send_if_alive(worker, request) or self._mailbox.is_recovering
 
     async def _read_journal(self, worker: int) -> RecordedSessions:
         if worker not in self._readers:

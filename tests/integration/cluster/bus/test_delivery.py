@@ -6,7 +6,7 @@ import pytest
 
 from hearth.actions.users.read_marks import ReadMark, save_read_marks
 from hearth.core.guilds.members import Member
-from hearth.core.ports.broker import RETENTION_S, Publication
+from hearth.core.ports.broker import RETENTION_S, Position, Publication, Topic
 from hearth.net.cluster.bus import sent_log, subscriber
 from hearth.net.cluster.bus.records import (
     AGGREGATE,
@@ -70,6 +70,30 @@ async def test_gaps_and_lost_tails_are_filled(
     received = []
     await wait_until(lambda: received.extend(messages(bob)) or len(received) >= 3)
     assert received == [("CREATE", text) for text in ("dropped", "next", "tail")]
+
+
+@pytest.mark.parametrize("cause", ["asked for", "behind"])
+async def test_a_sync_leaves_a_topic_behind_only_if_it_fell_behind_meanwhile(
+    worker: ClusterWorker, monkeypatch: pytest.MonkeyPatch, cause: str
+) -> None:
+    """A busy worker asks for another sync during each one, and must still become current."""
+    follower, subscribe = worker.client.subscriber, worker.broker.subscribe
+    requests: list[asyncio.Future[None]] = []
+
+    async def interrupt(topics: list[Topic]) -> list[Position]:
+        if cause == "behind":
+            follower.sync_soon([BROADCAST])
+        else:
+            requests.append(asyncio.ensure_future(follower.sync([BROADCAST])))
+        await asyncio.sleep(0)
+        return await subscribe(topics)
+
+    with monkeypatch.context() as patch:
+        patch.setattr(worker.broker, "subscribe", interrupt)
+        follower.sync_soon([BROADCAST])
+        await follower.sync([BROADCAST])
+        assert follower.is_current == (cause == "asked for")
+    await asyncio.gather(*requests, follower.wait_until_current())
 
 
 @pytest.mark.parametrize("loss", ["expired", "emptied", "evicted while empty", "newer version"])

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from hearth.actions.messages.dms import _get_or_create_dm
+from hearth.actions.messages.dms import get_or_create_dm
 from hearth.core.cluster.partitions import partition_of
 from hearth.core.errors import ApiError
 from hearth.core.guilds.members import Member
@@ -123,7 +123,7 @@ async def test_lost_revocations_and_joins_are_found(
     ann, cat = await worker.log_in(ANN), await worker.log_in(CAT)
     await stop_publishing(cluster)
     await cluster.leader.runtime.save([], delete=[token_of(BOB)])
-    await _get_or_create_dm(cluster.leader.runtime, ANN, BOB)
+    await get_or_create_dm(cluster.leader.runtime, ANN, BOB)
     await cluster.leader.runtime.save(
         [
             Guild(id=3000, name="New", owner_id=CAT),

@@ -9,6 +9,7 @@ from hearth.core.guilds import partial
 from hearth.core.guilds.members import Member
 from hearth.core.operations import Principal
 from hearth.core.permissions import P
+from hearth.core.ports.broker import Topic
 from hearth.net.cluster.bus.digests import writer
 from hearth.net.cluster.huge_guilds import replicas
 from hearth.net.cluster.leader_discovery import ClusterView
@@ -407,6 +408,67 @@ async def test_nothing_is_sent_before_it_is_in_the_journal(old: Worker, new: Wor
     assert (await bob.resume(new), bob.texts()) == ("RESUMED", ["held"])
 
 
+async def test_only_a_session_without_a_record_skips_the_journal(
+    cluster: InProcessCluster, old: Worker, new: Worker
+) -> None:
+    bob, third, release = await User.at(old), await add_worker(cluster), asyncio.Event()
+    await old.leave()
+    await third.say("missed")
+    publish = new.broker.publish
+
+    async def publish_late(*arguments: object) -> object:
+        await release.wait()
+        return await publish(*arguments)
+
+    new.broker.publish = publish_late
+    resuming = asyncio.create_task(bob.resume(new))
+    await wait_until(lambda: bob.texts() == ["missed"])
+    await third.say("later")
+    await wait_until(lambda: new.gateway.sessions[bob.session_id].unsent)
+    assert bob.texts() == ["missed"]
+    release.set()
+    assert await resuming == "RESUMED"
+    await new.leave()
+    assert (await bob.resume(third), bob.texts()) == ("RESUMED", ["missed", "later"])
+
+
+@pytest.mark.parametrize("is_present", [False, True])
+async def test_a_guild_that_is_joined_while_the_checkpoint_is_fetched_arrives(
+    old: Worker, new: Worker, monkeypatch: pytest.MonkeyPatch, is_present: bool
+) -> None:
+    bob, find = await User.at(old), new.sessions._find_checkpoint
+    if is_present:
+        await User.at(new)
+    await old.leave()
+
+    async def join_first(*arguments: Any) -> object:
+        await new.runtime.tasks.wait("prefetch-session")
+        await new.call("join_guild", OPERATOR, {"user": f"user{BOB}"}, guild_id=OTHER_GUILD_ID)
+        await new.catch_up()
+        return await find(*arguments)
+
+    monkeypatch.setattr(new.sessions, "_find_checkpoint", join_first)
+    assert await bob.resume(new) == "RESUMED"
+    assert [d["id"] for t, d in bob.events() if t == "GUILD_CREATE"] == [str(OTHER_GUILD_ID)]
+
+
+async def test_a_session_whose_token_is_revoked_during_the_fetch_never_arrives(
+    old: Worker, new: Worker, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    bob, find = await User.at(old), new.sessions._find_checkpoint
+    token = bob.client.session.token
+
+    async def log_out_afterward(*arguments: Any) -> object:
+        checkpoint = await find(*arguments)
+        await new.call("logout", BOB)
+        return checkpoint
+
+    await old.leave()
+    monkeypatch.setattr(new.sessions, "_find_checkpoint", log_out_afterward)
+    await new.sessions.fetch(bob.session_id, token, bob.client.seq)
+    assert not new.gateway.sessions
+
+
 async def test_the_journal_outlives_an_outage_and_its_retention(
     cluster: InProcessCluster, old: Worker, new: Worker
 ) -> None:
@@ -499,6 +561,15 @@ async def test_a_wrong_resume_leaves_the_session_alone(old: Worker, new: Worker)
     assert await new.sessions.find_session(bob.session_id)
     await old.leave()
     assert not await new.sessions.find_session(bob.session_id)
+
+
+async def test_a_made_up_session_stores_nothing_in_the_broker(old: Worker, new: Worker) -> None:
+    bob = await User.at(old)
+    bob.session_id = "0" * 32
+    assert await bob.resume(new) == 9
+    await new.runtime.tasks.wait(mailbox.MAILBOX)
+    [position] = await new.broker.positions([Topic(mailbox.MAILBOX, 0)])
+    assert position.offset == 0
 
 
 @pytest.mark.low_thresholds

@@ -58,14 +58,19 @@ async def test_a_call_waits_for_its_partition_without_delaying_others(
 
 
 async def test_only_safe_calls_outlast_a_frozen_leader(
-    cluster: InProcessCluster, worker: ClusterWorker, bob: MemoryClient
+    cluster: InProcessCluster,
+    worker: ClusterWorker,
+    bob: MemoryClient,
+    monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     old, log = cluster.leader, cluster.leader.log
+    # The posts stand in for any call that is stored, but not answered before it is published.
+    monkeypatch.setattr(old.network, "may_answer_early", lambda effects: False)
     old.broker.blocks_publishing = True
     plain = asyncio.create_task(worker.say("plain"))
     safe = asyncio.create_task(worker.say("safe", nonce="1", enforce_nonce=True))
     await wait_until(lambda: log.count() == 2)
-    assert not plain.done(), "a call is answered only once its events are published"
+    assert not plain.done()
     await cluster.fail_over(is_frozen=True)
     assert await status_of(plain) == 503
     await safe

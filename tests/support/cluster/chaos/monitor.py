@@ -15,7 +15,7 @@ HEALTHY = {
     "hearth_cluster_broken_links": 0,
     "hearth_cluster_stepped_down": 0,
 }
-"""The manual tells operators to alert on any other value, and on a failed scrape."""
+"""The shipped alert rules fire on any other value, and on a failed scrape."""
 
 
 def find_alerts(metrics: dict[str, float]) -> list[str]:
