@@ -1,0 +1,46 @@
+import { expect, test } from "vitest";
+import type { Member } from "../api/types.ts";
+import type { ModeratorCommand } from "../messages/editor/shorthand.ts";
+import { type CommandArguments, matchMember, parseArguments } from "./commandArguments.ts";
+
+const ID = "1453211870913495040";
+
+test.each<[ModeratorCommand, string, Partial<CommandArguments>]>([
+  ["ban", "@", {}],
+  ["ban", "<@7> posts spam", { userId: "7", reason: "posts spam" }],
+  ["ban", `@${ID} 3 days of spam`, { userId: ID, reason: "3 days of spam" }],
+  ["kick", "@bob rude", { name: "bob", reason: "rude" }],
+  ["kick", "bob", { name: "bob" }],
+  ["timeout", "<@7> 1h30m calm down", { userId: "7", seconds: 5400, reason: "calm down" }],
+  ["timeout", "10 Minutes bob", { name: "bob", seconds: 600 }],
+  ["timeout", "fay 30 spam", { name: "fay", seconds: 1800, reason: "spam" }],
+  ["timeout", `5 ${ID} 3 strikes`, { userId: ID, seconds: 300, reason: "3 strikes" }],
+  ["timeout", "<@7> 1h 3 strikes", { userId: "7", seconds: 3600, reason: "3 strikes" }],
+  ["purge", "20", { count: 20 }],
+  ["purge", "20 <@7>", { count: 20, userId: "7" }],
+  ["purge", `${ID} 5`, { count: 5, userId: ID }],
+])("/%s %s", (command, text, expected) => {
+  expect(parseArguments(command, text, false)).toEqual({ reason: "", ...expected });
+});
+
+test("in a reply, only a mention names somebody else", () => {
+  expect(parseArguments("ban", "spam bot", true)).toEqual({ reason: "spam bot" });
+  expect(parseArguments("ban", "@bob spam", true)).toEqual({ name: "bob", reason: "spam" });
+});
+
+test("a purge by number has no reason, so a word in a reply is a name", () => {
+  expect(parseArguments("purge", "20 bob", true)).toEqual({ count: 20, name: "bob", reason: "" });
+});
+
+test.each([
+  ["John", "spam", "john"],
+  ["John", "Smith spam", undefined],
+  ["bob", "", undefined],
+  ["eve", "", "eve"],
+  ["Annie", "", "ann"],
+  ["jo", "", undefined],
+])("the name %s before %j means %s", (name, reason, username) => {
+  const nicks = { john: null, js: "John Smith", bob: null, eve: "Bob", ann: "Annie" };
+  const members = Object.entries(nicks).map(([username, nick]) => ({ nick, user: { username } }) as Member);
+  expect(matchMember(members, name, reason)?.user.username).toBe(username);
+});

@@ -1,0 +1,47 @@
+// A role menu's button, which shows whether the user has its role.
+import { createSignal, type JSX, Show } from "solid-js";
+import { pressRoleButton } from "../../../actions/community/roleMenus.ts";
+import type { Message, Role } from "../../../core/api/types.ts";
+import type { Button } from "../../../core/bots/components.ts";
+import { roleOfButton } from "../../../core/community/roleButtons.ts";
+import { channels } from "../../../store/guilds/channels.ts";
+import { memberOf, roles } from "../../../store/guilds/guilds.ts";
+import { myId } from "../../../store/users/session.ts";
+import { Icon } from "../../../ui/Icon.tsx";
+import { attempt } from "../../../ui/toast.tsx";
+import styles from "./Controls.module.css";
+import { Emoji, Spinner } from "./Signs.tsx";
+
+const guildOf = (message: Message) => channels[message.channel_id]?.guild_id;
+
+/** Return the role that a button gives, unless it was deleted. */
+export function offeredRole(button: Button, message: Message): Role | undefined {
+  return roles[guildOf(message) ?? ""]?.[roleOfButton(button) ?? ""];
+}
+
+export function RoleButton(props: { button: Button; role: Role; message: Message }): JSX.Element {
+  const [busy, setBusy] = createSignal(false);
+  const hasRole = () => memberOf(guildOf(props.message), myId())?.roles.includes(props.role.id) ?? false;
+  const press = async () => {
+    if (busy()) return;
+    setBusy(true);
+    await attempt(() => pressRoleButton(props.message, props.button.custom_id, !hasRole()));
+    setBusy(false);
+  };
+  return (
+    <button type="button" class={styles.button} aria-pressed={hasRole()} aria-busy={busy()} onClick={() => void press()}>
+      <span class={styles.label}>
+        <span class={styles.tick}>
+          <Show when={hasRole()}>
+            <Icon name="check" size={16} />
+          </Show>
+        </span>
+        <Emoji of={props.button.emoji} />
+        <bdi>{props.button.label ?? props.role.name}</bdi>
+      </span>
+      <Show when={busy()}>
+        <Spinner />
+      </Show>
+    </button>
+  );
+}

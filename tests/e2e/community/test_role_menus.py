@@ -1,0 +1,94 @@
+"""Role menus and the role for new members: an owner sets them up, and a member picks on a phone."""
+
+import os
+from collections.abc import Callable
+
+from playwright.async_api import Browser, expect
+
+from tests.support.e2e.accessibility import Inspector
+from tests.support.e2e.browser import WebUser
+from tests.support.e2e.scenarios import scenario
+from tests.support.harness import PASSWORD, Client, Server
+
+SCREENSHOTS = os.environ.get("HEARTH_SHOTS")
+WINDOWS = (360, 740, "dark"), (1280, 800, "light")
+PHONE = {"viewport": {"width": 360, "height": 740}, "has_touch": True, "is_mobile": True}
+
+
+@scenario
+async def test_an_owner_offers_roles_and_a_member_picks_them(
+    server: Server, browser: Browser, clients: Callable[[str], Client]
+) -> None:
+    api, inspector = clients("ann"), Inspector(axe_width=1280)
+    guild = (await api.get("/users/@me/guilds")).body[0]["id"]
+    channels = (await api.get(f"/guilds/{guild}/channels")).body
+    channel = next(item["id"] for item in channels if item["type"] == 0)
+    roles: dict[str, str] = {}
+    for name in "Potter", "Художник", "Night owl", "Member":
+        created = await api.post(f"/guilds/{guild}/roles", {"name": name, "permissions": 0})
+        roles[name] = created.body["id"]
+
+    async def roles_of(name: str) -> set[str]:
+        member = await clients(name).get(f"/users/@me/guilds/{guild}/member")
+        return {name for name, id in roles.items() if id in member.body["roles"]}
+
+    ann = await WebUser.open(browser, server, "ann", path=f"/channels/{guild}/{channel}")
+    page, dialog = ann.page, ann.page.get_by_role("dialog")
+
+    # Another bot's old message only needs a confirmation.
+    text = f"React for a role:\n🦉 night owl\n🎨 <@&{roles['Художник']}>"
+    old = (await api.post(f"/channels/{channel}/messages", {"content": text})).body["id"]
+    await api.call("PUT", f"/channels/{channel}/messages/{old}/reactions/🦉/@me")
+    await page.get_by_text("React for a role").click(button="right", position={"x": 20, "y": 8})
+    await page.get_by_role("menuitem", name="More").click()
+    await page.get_by_role("menuitem", name="Role menu").click()
+    await expect(dialog.get_by_role("combobox", name="Role 1")).to_have_value(roles["Night owl"])
+    await expect(dialog.get_by_role("combobox", name="Role 2")).to_have_value(roles["Художник"])
+    await inspector.look(page, "revive")
+    await dialog.get_by_role("button", name="Save").click()
+    await expect(dialog).to_have_count(0)
+
+    await page.get_by_role("button", name="Den", exact=True).click()
+    await page.get_by_role("menuitem", name="Community settings").click()
+    await page.get_by_role("link", name="Integrations").click()
+    await page.evaluate("window.clicks = 0; addEventListener('pointerup', () => clicks++, true)")
+    await page.get_by_role("button", name="Create role menu").click()
+    for name in "Potter", "Художник":
+        await dialog.get_by_role("checkbox", name=name).check()
+    await dialog.get_by_role("switch", name="Only one role at a time").check()
+    await inspector.look_in_windows(page, "new menu", *WINDOWS, screenshots=SCREENSHOTS)
+    await dialog.get_by_role("button", name="Post menu").click()
+    assert await page.evaluate("clicks") == 5
+    await expect(page.get_by_text("Potter, Художник")).to_be_visible()
+    await page.get_by_role("button", name="Choose role").click()
+    await dialog.get_by_label("Role", exact=True).select_option(label="Member")
+    await inspector.look(page, "role for new members")
+    await dialog.get_by_role("button", name="Save").click()
+    await expect(page.get_by_role("button", name="Change role")).to_be_visible()
+
+    await server.create_user("dan", PASSWORD).close()
+    invite = (await api.post(f"/channels/{channel}/invites", {})).body["code"]
+    await clients("dan").post(f"/invites/{invite}", {})
+    dan = await WebUser.open(browser, server, "dan", path=f"/channels/{guild}/{channel}", **PHONE)
+    potter = dan.page.get_by_role("button", name="Potter", exact=True)
+    painter = dan.page.get_by_role("button", name="Художник", exact=True).and_(
+        dan.page.locator("[aria-pressed]")
+    )
+    await painter.tap()
+    await expect(painter).to_have_attribute("aria-pressed", "true")
+    await potter.tap()
+    await expect(painter).to_have_attribute("aria-pressed", "false")
+    async with dan.page.expect_response("**/reactions/*/@me"):
+        await dan.page.get_by_role("button", name="🦉").tap()
+    assert await roles_of("dan") == {"Member", "Potter", "Night owl"}
+    await inspector.look(dan.page, "menus")
+
+    await api.patch(f"/guilds/{guild}/roles/{roles['Художник']}", {"permissions": "2"})
+    await expect(page.get_by_text("Nobody can get Художник")).to_have_count(2)
+    await inspector.look(page, "automations")
+    await painter.tap()
+    await expect(dan.page.get_by_text("This role isn't available right now").first).to_be_visible()
+    await page.get_by_role("button", name="Remove role menu").last.click()
+    await dialog.get_by_role("button", name="Remove").click()
+    await expect(potter).to_have_count(0)
+    assert inspector.faults == []
