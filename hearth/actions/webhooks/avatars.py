@@ -51,7 +51,7 @@ async def store_webhook_avatar(runtime: Runtime, webhook: Webhook, data_uri: str
     blob, content = await store_image(runtime, "avatar", data_uri)
     if blob.size > RESIZE_THRESHOLD_BYTES:
         try:
-            return await _resize_avatar(runtime, webhook, blob.hash)
+            return await resize_avatar(runtime, webhook, blob.hash)
         except InvalidImageError as bad:
             raise invalid_form((("avatar",), "IMAGE_INVALID", str(bad))) from None
         except StorageError as error:
@@ -94,7 +94,7 @@ async def _copy_local_avatar(scope: WebhookTokenScope, url: str) -> Asset | None
         file = await find_shareable_file(scope, link)
         if file is None or file.content_type not in IMAGE_MIME_TYPES.values():
             return None
-        return await _resize_avatar(runtime, webhook, file.blob)
+        return await resize_avatar(runtime, webhook, file.blob)
     found = parse_cdn_url(url) or _AVATAR_PATH.search(url)
     path = found[0] if found else ""
     if default := DEFAULT_AVATAR_PATH.fullmatch(path):
@@ -113,10 +113,10 @@ async def _download_avatar(scope: WebhookTokenScope, url: str) -> Asset | None:
         return None
     async with asyncio.timeout(DOWNLOAD_TIMEOUT_S):
         original = await download(url, scope.webhook.id)
-    return None if original is None else await _resize_avatar(runtime, scope.webhook, original)
+    return None if original is None else await resize_avatar(runtime, scope.webhook, original)
 
 
-async def _resize_avatar(runtime: Runtime, webhook: Webhook, original: bytes) -> Asset:
+async def resize_avatar(runtime: Runtime, webhook: Webhook, original: bytes) -> Asset:
     """Store a small copy of an image, and return its row."""
     resized = await runtime.images.make_variant(original, "webp", AVATAR_SIZE_PX, animated=False)
     blob = await runtime.blobs.put(runtime.images.cache.read(resized), MAX_RESIZED_BYTES)

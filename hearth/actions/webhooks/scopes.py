@@ -76,9 +76,25 @@ class WebhookScope(ChannelScope):
         return key
 
     def authorize(self) -> None:
-        self.webhook = _get_webhook(self.aggregate, self.params)
+        self.webhook = require_webhook(self.aggregate, self.params)
         self.params = {**self.params, "channel_id": self.webhook.channel_id}
         super().authorize()
+
+    def act_as(self, webhook: Webhook, thread_id: int = 0) -> None:
+        """Make a webhook the caller, in its channel or in one of that channel's threads."""
+        assert self.aggregate.snapshot is not None
+        self.webhook = webhook
+        self.caller = Principal(kind="webhook", user_id=webhook.id)
+        self.snapshot, self.member = self.aggregate.snapshot, None
+        self.channel = self.snapshot.channels[webhook.channel_id]
+        self._permissions = get_webhook_permissions(self.snapshot, self.channel)
+        if thread_id:
+            thread = self.snapshot.thread(thread_id)
+            if thread is None or thread.channel.parent_id != webhook.channel_id:
+                raise ApiError(UNKNOWN_CHANNEL)
+            self.channel = thread.channel
+        if exceeds_bot_cap(self, webhook):
+            raise ApiError(MISSING_PERMISSIONS)
 
 
 class PathTokenScope(PublicScope):
@@ -103,19 +119,7 @@ class WebhookTokenScope(WebhookScope, PathTokenScope):
             return caller
 
     def authorize(self) -> None:
-        self.webhook = webhook = _authenticate_webhook(self.aggregate, self.params)
-        assert self.aggregate.snapshot is not None
-        self.caller = Principal(kind="webhook", user_id=webhook.id)
-        self.snapshot, self.member = self.aggregate.snapshot, None
-        self.channel = self.snapshot.channels[webhook.channel_id]
-        self._permissions = get_webhook_permissions(self.snapshot, self.channel)
-        if self._thread_id:
-            thread = self.snapshot.thread(self._thread_id)
-            if thread is None or thread.channel.parent_id != webhook.channel_id:
-                raise ApiError(UNKNOWN_CHANNEL)
-            self.channel = thread.channel
-        if exceeds_bot_cap(self, webhook):
-            raise ApiError(MISSING_PERMISSIONS)
+        self.act_as(_authenticate_webhook(self.aggregate, self.params), self._thread_id)
 
     async def enter_thread(self, query: ThreadQuery) -> None:
         """Switch to the thread given in the query, if any. It must be in the webhook's channel."""
@@ -125,7 +129,8 @@ class WebhookTokenScope(WebhookScope, PathTokenScope):
             self.authorize()
 
 
-def _get_webhook(aggregate: Aggregate, params: Params) -> Webhook:
+def require_webhook(aggregate: Aggregate, params: Params) -> Webhook:
+    """Return the webhook in the path, or raise 10015."""
     snapshot = aggregate.snapshot
     webhook = None if snapshot is None else snapshot.webhooks.get(int(params["webhook_id"]))
     if webhook is None:
@@ -135,7 +140,7 @@ def _get_webhook(aggregate: Aggregate, params: Params) -> Webhook:
 
 def _authenticate_webhook(aggregate: Aggregate, params: Params) -> Webhook:
     """Return the webhook in the path, after verifying its token."""
-    webhook = _get_webhook(aggregate, params)
+    webhook = require_webhook(aggregate, params)
     if not hmac.compare_digest(
         webhook.token_hash, hash_webhook_token(str(params["webhook_token"]))
     ):

@@ -133,6 +133,11 @@ async def list_channel_webhooks(scope: ChannelScope) -> list[WebhookObject]:
 @operation("GET", "/guilds/{guild_id}/webhooks", needs=P.MANAGE_WEBHOOKS)
 async def get_guild_webhooks(scope: GuildScope) -> list[WebhookObject]:
     """List the webhooks in all channels where the caller can manage them."""
+    return await _serialize_webhooks(scope, list_managed_webhooks(scope))
+
+
+def list_managed_webhooks(scope: GuildScope) -> list[Webhook]:
+    """Return the webhooks that the caller can manage."""
     channels, webhooks = scope.snapshot.channels, scope.snapshot.webhooks.values()
     used = {webhook.channel_id for webhook in webhooks}
     managed = {
@@ -140,9 +145,7 @@ async def get_guild_webhooks(scope: GuildScope) -> list[WebhookObject]:
         for id in used
         if scope.permissions_in(channels[id]) & _MANAGE_PERMISSIONS == _MANAGE_PERMISSIONS
     }
-    return await _serialize_webhooks(
-        scope, [webhook for webhook in webhooks if webhook.channel_id in managed]
-    )
+    return [webhook for webhook in webhooks if webhook.channel_id in managed]
 
 
 @operation(
@@ -156,12 +159,17 @@ async def update_webhook(scope: WebhookScope, body: WebhookPatch) -> WebhookObje
     """Update a webhook's name or avatar, or move it to another channel in the guild."""
     moved = scope.webhook
     if body.channel_id is not None and body.channel_id != moved.channel_id:
-        channel = scope.snapshot.channels.get(body.channel_id)
-        if channel is None:
-            raise ApiError(UNKNOWN_CHANNEL)
-        require_can_add_webhook(scope, channel)
-        moved = replace(moved, channel_id=channel.id)
+        moved = move_webhook(scope, moved, body.channel_id)
     return (await _serialize_webhooks(scope, [await _update(scope, moved, body)]))[0]
+
+
+def move_webhook(scope: GuildScope, webhook: Webhook, channel_id: int) -> Webhook:
+    """Return a webhook in another channel, where the caller must be allowed to add one."""
+    channel = scope.snapshot.channels.get(channel_id)
+    if channel is None:
+        raise ApiError(UNKNOWN_CHANNEL)
+    require_can_add_webhook(scope, channel)
+    return replace(webhook, channel_id=channel.id, tag_id=None)
 
 
 @operation(
@@ -177,7 +185,7 @@ async def replace_webhook_token(scope: WebhookScope) -> WebhookObject:
 
     If the webhook is paused, the caller takes it over, which resumes it.
     """
-    if scope.webhook.source_channel_id is not None:
+    if not scope.webhook.token_hash:
         raise ApiError(WEBHOOK_WITHOUT_TOKEN)
     after = _with_new_token(scope.runtime, scope.webhook)
     if await is_webhook_paused(scope.runtime, scope.snapshot, after):
@@ -302,11 +310,22 @@ def webhook_audit(before: Webhook | None, after: Webhook | None) -> AuditDraft:
         results.append(
             FieldChange(entry.key, entry.old and str(entry.old), entry.new and str(entry.new))
         )
+    if webhook.is_feed:
+        results += _diff_feed(before, after)
     results.append(FieldChange("type", before and before.type, after and after.type))
     action = AuditAction.WEBHOOK_UPDATE
     if before is None or after is None:
         action = AuditAction.WEBHOOK_CREATE if before is None else AuditAction.WEBHOOK_DELETE
     return AuditDraft(action, webhook.id, results)
+
+
+def _diff_feed(before: Webhook | None, after: Webhook | None) -> list[FieldChange]:
+    """Return the changes that only a feed has. Its URL stays out, because it may be a secret."""
+    changes = [FieldChange("feed", before and True, after and True)]
+    for change in diff_fields(before, after, ["role_id", "tag_id", "user_id"]):
+        old, new = change.old and str(change.old), change.new and str(change.new)
+        changes.append(FieldChange(f"feed_{change.key}", old, new))
+    return changes
 
 
 def _key_purpose(webhook: Webhook) -> str:

@@ -23,7 +23,8 @@ class Webhook(Struct, frozen=True, gc=False, kw_only=True):
 
     `token_hash` is the token's SHA-256, used for authentication. `sealed_token` is the token
     encrypted with the server key, because the API must return it. A follower webhook has a source
-    instead of a token, and posts what that announcement channel publishes.
+    instead of a token, and posts what that announcement channel publishes. A feed's webhook has
+    neither.
     """
 
     id: int
@@ -39,10 +40,19 @@ class Webhook(Struct, frozen=True, gc=False, kw_only=True):
     source_channel_id: int | None = None
     former_user_id: int | None = None
     """The creator before the first takeover."""
+    role_id: int | None = None
+    """The role that a feed mentions."""
+    tag_id: int | None = None
+    """The tag of a feed's forum posts."""
+
+    @property
+    def is_feed(self) -> bool:
+        """Return whether the webhook posts the entries of a feed."""
+        return not self.token_hash and self.source_channel_id is None
 
     @property
     def type(self) -> int:
-        """Return 1 for a webhook with a token, and 2 for one that follows a channel."""
+        """Return 2 for a webhook that follows a channel, and otherwise 1."""
         return 1 if self.source_channel_id is None else 2
 
 
@@ -87,6 +97,8 @@ class WebhookObject(Struct, gc=False, kw_only=True):
     """True while the creator is sanctioned. Discord lacks this field."""
     source_guild: SourceGuildObject | UnsetType = UNSET
     source_channel: SourceChannelObject | UnsetType = UNSET
+    feed: bool | UnsetType = UNSET
+    """True if the webhook posts a feed's entries, and so has no token. Discord lacks this field."""
 
 
 class WebhookCleanupObject(Struct, gc=False, kw_only=True):
@@ -105,6 +117,7 @@ def webhook_object(webhook: Webhook) -> WebhookObject:
         name=webhook.name,
         avatar=webhook.avatar,
         application_id=None if webhook.application_id is None else str(webhook.application_id),
+        feed=webhook.is_feed or UNSET,
     )
 
 

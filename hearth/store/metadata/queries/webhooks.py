@@ -1,11 +1,15 @@
-"""SQL storage for webhooks."""
+"""SQL storage for webhooks and their feeds."""
 
 from collections.abc import Sequence
 
+from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.messages.announcements import Crosspost
+from hearth.core.webhooks.feeds.models import Feed
 from hearth.core.webhooks.models import Webhook, WebhookUse
-from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.base import BaseQueries, in_partitions
+from hearth.store.metadata.queries.channels import is_hidden_sql
 from hearth.store.metadata.tables import Table
+from hearth.store.sql.database import SqlConnection
 
 WEBHOOKS = Table(Webhook, "webhooks", ids=["id"])
 WEBHOOK_USES = Table(
@@ -15,6 +19,7 @@ WEBHOOK_USES = Table(
     parents=[("webhooks", "webhook_id")],
     monotonic="used_at_ms",
 )
+FEEDS = Table(Feed, "feeds", parents=[("webhooks", "id")])
 CROSSPOSTS = Table(
     Crosspost,
     "crossposts",
@@ -46,6 +51,37 @@ class WebhookQueries(BaseQueries):
     async def list_followers(self, channel_id: int) -> list[Webhook]:
         """Return the webhooks that follow an announcement channel, oldest first."""
         return await self._few(WEBHOOKS, "WHERE source_channel_id = ? ORDER BY id", channel_id)
+
+    async def get_feed(self, feed_id: int) -> Feed | None:
+        """Return a feed, even that of a deleted channel."""
+        return await self._one(FEEDS, "id = ?", feed_id)
+
+    async def list_feeds(self, guild_id: int) -> list[Feed]:
+        """Return a guild's feeds, oldest first, even those of deleted channels."""
+        clause = "WHERE id IN (SELECT id FROM webhooks WHERE guild_id = ?) ORDER BY id"
+        return await self._few(FEEDS, clause, guild_id)
+
+    async def due_feeds(
+        self, wall_ms: int, latest_ms: int, limit: int, partitions: PartitionFilter = None
+    ) -> list[Feed]:
+        """Return up to `limit` feeds that are due, or whose time is later than `latest_ms`."""
+        led = in_partitions("guild_id", partitions)
+        is_hidden = is_hidden_sql("(SELECT channel_id FROM webhooks w WHERE w.id = feeds.id)")
+        rest = f"AND {led} AND NOT {is_hidden} ORDER BY due_at_ms LIMIT ?"
+        due = await self._few(FEEDS, f"WHERE due_at_ms <= ? {rest}", wall_ms, limit)
+        return due + await self._few(
+            FEEDS, f"WHERE due_at_ms > ? {rest}", latest_ms, limit - len(due)
+        )
+
+    async def postpone_feeds(self, feed_ids: Sequence[int], due_at_ms: int) -> None:
+        """Set when feeds are due, and leave the results of concurrent checks alone."""
+
+        def write(connection: SqlConnection) -> None:
+            condition, ids = connection.in_condition("id", feed_ids)
+            statement = f"UPDATE feeds SET due_at_ms = ? WHERE {condition}"  # noqa: S608
+            connection.execute(statement, (due_at_ms, ids))
+
+        await self._database.write(write)
 
     async def list_crossposts(self, message_ids: Sequence[int]) -> list[Crosspost]:
         """Return the copies of those messages that were published. The IDs are ascending."""

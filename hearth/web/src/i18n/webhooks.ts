@@ -11,6 +11,7 @@ export const webhooks = texts("webhooks", {
   paused: "Paused: its creator was restricted or removed",
   resume: "Reset the URL to resume it",
   ofApp: "belongs to an app",
+  ofFeed: "A feed from the Automations page",
   used: "last used {time}",
   unused: "never used",
   copy: "Copy URL",
@@ -61,6 +62,7 @@ export const webhooks = texts("webhooks", {
   },
   about: {
     intro: "Another service posted this message through a webhook, and chose its name and avatar. It isn't from a member's account.",
+    automatic: "This message was posted automatically for this community. It isn't from a member's account.",
     app: "The webhook belongs to the app {name}.",
     gone: "This webhook has been deleted.",
     leaked: "Has its URL leaked?",

@@ -20,9 +20,14 @@ export interface Webhook {
   type: number;
   source_guild?: { name: string };
   source_channel?: { name: string };
+  /** True if it posts the entries of a feed, and so has no token. */
+  feed?: boolean;
 }
 
 export const isFollower = (webhook: Webhook): boolean => webhook.type === 2;
+
+/** Return whether other services post through a webhook's URL. Otherwise the server itself does. */
+export const hasAddress = (webhook: Webhook): boolean => !isFollower(webhook) && !webhook.feed;
 
 /** The end of an address, which says in which form its sender posts. */
 export type Sender = "" | "/slack" | "/github";

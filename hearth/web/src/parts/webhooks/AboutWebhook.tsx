@@ -28,9 +28,10 @@ export function AboutWebhook(props: { message: Message; onClose: () => void }): 
   const [webhook, setWebhook] = createSignal<Webhook>();
   const followed = props.message.flags & MessageFlag.FOLLOWED;
   const [fault, setFault] = createSignal("");
+  // Greetings, and alerts of the server itself, have the ID of their community.
+  const isAutomatic = author.id === channels[channel_id]?.guild_id;
   createResource(async () => {
-    // Alerts of the server itself have the ID of their community.
-    if (!may(channels[channel_id], "MANAGE_WEBHOOKS") || author.id === channels[channel_id]?.guild_id) return;
+    if (!may(channels[channel_id], "MANAGE_WEBHOOKS") || isAutomatic) return;
     await getWebhook(author.id).then(setWebhook, (failure) => {
       if (isTransient(failure)) throw failure;
       setFault(failure instanceof Refusal && failure.code === UNKNOWN_WEBHOOK ? (followed ? copies.following.stopped : text.about.gone) : reasonOf(failure));
@@ -39,7 +40,7 @@ export function AboutWebhook(props: { message: Message; onClose: () => void }): 
   // An application has the ID of its bot.
   const app = () => users[application_id ?? ""];
   return (
-    <Dialog title={author.username} intro={followed ? copies.following.intro : text.about.intro} onClose={props.onClose}>
+    <Dialog title={author.username} intro={followed ? copies.following.intro : isAutomatic ? text.about.automatic : text.about.intro} onClose={props.onClose}>
       <Show when={app()}>{(bot) => <p>{text.about.app({ name: userName(bot()) })}</p>}</Show>
       <Show when={fault()}>
         <p role="status">{fault()}</p>
@@ -88,27 +89,29 @@ function Remedies(props: { webhook: Webhook; onReplaced: (webhook: Webhook) => v
       <div class={styles.origin}>
         <Summary webhook={props.webhook} withChannel />
       </div>
-      <div ref={part} class={styles.part}>
-        <Show
-          when={replaced()}
-          fallback={
-            <>
-              <h3>{text.about.leaked}</h3>
-              <p class="soft">{text.about.remedy}</p>
-              <div>
-                <Button kind="bad" icon="key" busy={busy()} onClick={() => void replace()}>
-                  {text.replace.action}
-                </Button>
-              </div>
-            </>
-          }
-        >
-          <p role="status">
-            <b>{text.replace.done}</b>
-          </p>
-          <Address webhook={props.webhook} />
-        </Show>
-      </div>
+      <Show when={!props.webhook.feed}>
+        <div ref={part} class={styles.part}>
+          <Show
+            when={replaced()}
+            fallback={
+              <>
+                <h3>{text.about.leaked}</h3>
+                <p class="soft">{text.about.remedy}</p>
+                <div>
+                  <Button kind="bad" icon="key" busy={busy()} onClick={() => void replace()}>
+                    {text.replace.action}
+                  </Button>
+                </div>
+              </>
+            }
+          >
+            <p role="status">
+              <b>{text.replace.done}</b>
+            </p>
+            <Address webhook={props.webhook} />
+          </Show>
+        </div>
+      </Show>
       <Show when={may(channels[props.webhook.channel_id], "MANAGE_MESSAGES")}>
         <div class={styles.part}>
           <h3>{text.clean.heading}</h3>

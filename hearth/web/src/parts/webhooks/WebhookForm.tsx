@@ -3,7 +3,7 @@ import { createSignal, type JSX, Show } from "solid-js";
 import { changeWebhook, createWebhook, deleteWebhook } from "../../actions/webhooks/webhooks.ts";
 import { avatarUrl } from "../../core/api/cdn.ts";
 import type { Id } from "../../core/api/types.ts";
-import { isFollower, mentionsEveryone, type Webhook } from "../../core/webhooks/webhooks.ts";
+import { hasAddress, mentionsEveryone, type Webhook } from "../../core/webhooks/webhooks.ts";
 import { webhooks as text } from "../../i18n/webhooks.ts";
 import { channels, channelTree, isVoice, may } from "../../store/guilds/channels.ts";
 import { roles } from "../../store/guilds/guilds.ts";
@@ -34,7 +34,7 @@ export function WebhookForm(props: { guildId: Id; channelId?: Id; webhook?: Webh
   const picture = () => (avatar() === undefined ? avatarUrl(webhook) : (avatar() ?? undefined));
   const isLoud = () => {
     const [channel, everyone] = [channels[channelId()], roles[guildId]?.[guildId]];
-    return Boolean(!(webhook && isFollower(webhook)) && channel && everyone && mentionsEveryone(channel, everyone));
+    return Boolean((!webhook || hasAddress(webhook)) && channel && everyone && mentionsEveryone(channel, everyone));
   };
   const form = sending(async () => {
     if (!webhook) return props.onCreated(await createWebhook(channelId(), { name: name().trim(), avatar: avatar() }));
@@ -86,7 +86,7 @@ export function WebhookForm(props: { guildId: Id; channelId?: Id; webhook?: Webh
           {form.error()}
         </p>
       </Show>
-      {webhook && !isFollower(webhook) && (
+      {webhook && hasAddress(webhook) && (
         <div class={styles.part}>
           <Address webhook={webhook} />
         </div>

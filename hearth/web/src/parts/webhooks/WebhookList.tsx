@@ -63,9 +63,11 @@ export function WebhookList(props: { guildId: Id; channelId?: Id }): JSX.Element
                   {text.copy}
                 </Button>
               </Show>
-              <Button kind="quiet" onClick={() => (isFollower(one) ? askToStopFollowing(one) : replace(one))}>
-                {isFollower(one) ? copies.following.stop : text.replace.short}
-              </Button>
+              <Show when={!one.feed}>
+                <Button kind="quiet" onClick={() => (isFollower(one) ? askToStopFollowing(one) : replace(one))}>
+                  {isFollower(one) ? copies.following.stop : text.replace.short}
+                </Button>
+              </Show>
               <IconButton icon="pencil" size={18} label={text.edit({ name: one.name })} onClick={() => setForm({ webhook: { ...one } })} />
             </div>
           </>

@@ -4,7 +4,7 @@ import { avatarUrl } from "../../core/api/cdn.ts";
 import { serverNow } from "../../core/time/serverClock.ts";
 import { ago } from "../../core/time/time.ts";
 import type { Id } from "../../core/api/types.ts";
-import { addressOf, isFollower, type Sender, type Webhook } from "../../core/webhooks/webhooks.ts";
+import { addressOf, hasAddress, isFollower, type Sender, type Webhook } from "../../core/webhooks/webhooks.ts";
 import { common } from "../../i18n/common.ts";
 import { copies } from "../../i18n/copies.ts";
 import { webhooks as text } from "../../i18n/webhooks.ts";
@@ -36,7 +36,8 @@ export function Summary(props: { webhook: Webhook; withChannel: boolean }): JSX.
     const now = serverNow();
     return [
       ...(isFollower(props.webhook) ? [[sourceOf(props.webhook)]] : []),
-      ...(props.webhook.paused ? [[text.paused, !isFollower(props.webhook) && text.resume]] : []),
+      ...(props.webhook.feed ? [[text.ofFeed]] : []),
+      ...(props.webhook.paused ? [[text.paused, hasAddress(props.webhook) && text.resume]] : []),
       [props.withChannel && placeOf(channel_id), used ? text.used({ time: ago(Math.min(Date.parse(used), now), now) }) : text.unused],
       [user && text.by({ name: creatorOf(props.webhook) }), application_id && text.ofApp],
     ];

@@ -1,0 +1,1 @@
+"""Managing and polling feeds, and posting their entries."""

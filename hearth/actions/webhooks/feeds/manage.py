@@ -1,0 +1,244 @@
+"""Previews, adds, lists and changes feeds. Deleting its webhook deletes a feed."""
+
+import asyncio
+
+from msgspec import UNSET
+from msgspec.structs import replace
+
+from hearth.actions.threads.forum_tags import validate_tags
+from hearth.actions.webhooks.feeds.polling import start_check
+from hearth.actions.webhooks.feeds.posting import get_mentionable_role_id
+from hearth.actions.webhooks.feeds.reader import new_feed, read_feed, unseal_url
+from hearth.actions.webhooks.scopes import WebhookScope
+from hearth.actions.webhooks.webhooks import (
+    list_managed_webhooks,
+    move_webhook,
+    require_can_add_webhook,
+    webhook_audit,
+)
+from hearth.core.errors import (
+    MAX_FEEDS,
+    MAX_GUILD_WEBHOOKS,
+    UNKNOWN_ROLE,
+    UNKNOWN_WEBHOOK,
+    ApiError,
+    invalid_form,
+    missing_permissions,
+)
+from hearth.core.guilds.channels import FORUM_TYPES
+from hearth.core.idempotency import Creation
+from hearth.core.operations import operation
+from hearth.core.permissions import P
+from hearth.core.rate_limits import Rate
+from hearth.core.serialization import timestamp
+from hearth.core.webhooks.events import WebhooksUpdate
+from hearth.core.webhooks.feeds.messages import to_name
+from hearth.core.webhooks.feeds.models import (
+    MAX_FEEDS_PER_GUILD,
+    Feed,
+    FeedAddress,
+    FeedCreate,
+    FeedEntryObject,
+    FeedError,
+    FeedObject,
+    FeedPatch,
+    FeedPreviewObject,
+)
+from hearth.core.webhooks.feeds.urls import host_of, normalize_url
+from hearth.core.webhooks.models import MAX_NAME_LENGTH, MAX_WEBHOOKS_PER_GUILD, Webhook
+from hearth.runtime.moderation.paused import is_webhook_paused
+from hearth.runtime.scopes import ChannelScope, GuildScope
+
+FETCH_RATE = Rate(20, per=60)
+"""Limits the requests to other sites that one member can cause in a guild."""
+
+RESPONSE_TIMEOUT_S = 17.0
+"""How long a call waits for a site. The web client gives up after 20 seconds."""
+
+
+@operation("GET", "/guilds/{guild_id}/feeds", needs=P.MANAGE_WEBHOOKS, extension=True)
+async def list_guild_feeds(scope: GuildScope) -> list[FeedObject]:
+    """List the feeds in all channels where the caller can manage webhooks."""
+    webhooks = [webhook for webhook in list_managed_webhooks(scope) if webhook.is_feed]
+    if not webhooks:
+        return []
+    feeds = {feed.id: feed for feed in await scope.runtime.metadata.list_feeds(scope.guild.id)}
+    return [await _serialize(scope, webhook, feeds.get(webhook.id)) for webhook in webhooks]
+
+
+@operation("POST", "/channels/{channel_id}/feeds/preview", needs=P.MANAGE_WEBHOOKS, extension=True)
+async def preview_feed(scope: ChannelScope, body: FeedAddress) -> FeedPreviewObject:
+    """Find the feed at a URL, and return its newest entry. This changes nothing."""
+    scope.reject_thread()
+    url = normalize_url(body.url)
+    if url is None:
+        return FeedPreviewObject(problem="invalid_url")
+    scope.rate_limit("feed requests", FETCH_RATE)
+    try:
+        async with asyncio.timeout(RESPONSE_TIMEOUT_S):
+            _, document = await read_feed(scope.runtime, new_feed(scope.runtime, 0, 0, url))
+    except FeedError as error:
+        return FeedPreviewObject(problem=error.problem)
+    except TimeoutError:
+        return FeedPreviewObject(problem="unreachable")
+    assert document is not None
+    result = FeedPreviewObject(name=to_name(document.title, MAX_NAME_LENGTH) or name_after(url))
+    if document.entries:
+        entry = document.entries[0]
+        published_at = timestamp(entry.published_ms) if entry.published_ms else None
+        result.entry = FeedEntryObject(
+            title=entry.title, summary=entry.summary, published_at=published_at
+        )
+    return result
+
+
+async def _replay_creation(scope: ChannelScope, id: str, body: FeedCreate) -> FeedObject | None:
+    webhook = scope.snapshot.webhooks.get(int(id))
+    if webhook is None or webhook.channel_id != scope.channel.id:
+        return None
+    return await _serialize(scope, webhook, await scope.runtime.metadata.get_feed(webhook.id))
+
+
+@operation(
+    "POST",
+    "/channels/{channel_id}/feeds",
+    needs=P.MANAGE_WEBHOOKS,
+    commits=True,
+    extension=True,
+    retry=Creation(Webhook, _replay_creation),
+)
+async def create_feed(scope: ChannelScope, body: FeedCreate) -> FeedObject:
+    """Add a feed. Its first check follows at once, and posts nothing."""
+    runtime, webhooks = scope.runtime, scope.snapshot.webhooks
+    require_can_add_webhook(scope, scope.channel)
+    if len(webhooks) >= MAX_WEBHOOKS_PER_GUILD:
+        raise ApiError(MAX_GUILD_WEBHOOKS)
+    if sum(webhook.is_feed for webhook in webhooks.values()) >= MAX_FEEDS_PER_GUILD:
+        raise ApiError(MAX_FEEDS)
+    url = normalize_url(body.url)
+    if url is None:
+        raise invalid_form((("url",), "URL_TYPE_INVALID_URL", "Not a well formed URL."))
+    webhook = Webhook(
+        id=runtime.make_id(),
+        guild_id=scope.guild.id,
+        channel_id=scope.channel.id,
+        name=body.name or name_after(url),
+        token_hash=b"",
+        sealed_token=b"",
+        user_id=scope.caller.user_id or None,
+        role_id=body.role_id,
+        tag_id=body.tag_id,
+    )
+    _validate_role(scope, webhook)
+    _validate_tag(scope, webhook)
+    scope.rate_limit("feed requests", FETCH_RATE)
+    feed = new_feed(runtime, webhook.id, webhook.guild_id, url)
+    await scope.commit(
+        save=[webhook],
+        store_only=[feed],
+        audit=[webhook_audit(None, webhook)],
+        events=[WebhooksUpdate(webhook.channel_id)],
+    )
+    runtime.feeds.wakeup.set()
+    return await _serialize(scope, webhook, feed)
+
+
+@operation(
+    "PATCH", "/webhooks/{webhook_id}/feed", needs=P.MANAGE_WEBHOOKS, commits=True, extension=True
+)
+async def update_feed(scope: WebhookScope, body: FeedPatch) -> FeedObject:
+    """Change a feed. The caller takes it over by setting its role, or if it is paused."""
+    before = after = scope.webhook
+    feed = await _require_feed(scope)
+    if body.name is not UNSET:
+        after = replace(after, name=body.name)
+    if body.channel_id is not UNSET and body.channel_id != before.channel_id:
+        after = move_webhook(scope, after, body.channel_id)
+    if body.tag_id is not UNSET:
+        after = replace(after, tag_id=body.tag_id)
+    if (after.channel_id, after.tag_id) != (before.channel_id, before.tag_id):
+        _validate_tag(scope, after)
+    if body.role_id is not UNSET:
+        after = replace(after, role_id=body.role_id)
+        _validate_role(scope, after)
+    if body.role_id or await is_webhook_paused(scope.runtime, scope.snapshot, before):
+        after = replace(after, user_id=scope.caller.user_id or None)
+    if after != before:
+        channel_ids = dict.fromkeys((before.channel_id, after.channel_id))
+        await scope.commit(
+            save=[after],
+            audit=[webhook_audit(before, after)],
+            events=[WebhooksUpdate(id) for id in channel_ids],
+        )
+    return await _serialize(scope, after, feed)
+
+
+@operation("POST", "/webhooks/{webhook_id}/feed/check", needs=P.MANAGE_WEBHOOKS, extension=True)
+async def check_feed(scope: WebhookScope) -> FeedObject:
+    """Check a feed now, unless its site has asked for a pause. Return the feed afterward."""
+    runtime = scope.runtime
+    feed = await _require_feed(scope)
+    scope.rate_limit("feed requests", FETCH_RATE)
+    if feed.problem != "busy" or (feed.due_at_ms or 0) <= runtime.wall_ms():
+        await asyncio.wait([start_check(runtime, feed)], timeout=RESPONSE_TIMEOUT_S)
+    feed = await _require_feed(scope)
+    scope.authorize()  # The caller or the webhook may have changed during the wait.
+    scope.require(P.MANAGE_WEBHOOKS)
+    return await _serialize(scope, scope.webhook, feed)
+
+
+def name_after(url: str) -> str:
+    """Return the name for a feed that has none."""
+    return to_name(host_of(url).removeprefix("www."), MAX_NAME_LENGTH) or "Feed"
+
+
+async def _require_feed(scope: WebhookScope) -> Feed:
+    feed = await scope.runtime.metadata.get_feed(scope.webhook.id)
+    if feed is None:
+        raise ApiError(UNKNOWN_WEBHOOK)
+    return feed
+
+
+def _validate_role(scope: GuildScope, webhook: Webhook) -> None:
+    """Raise unless the caller could mention a feed's role in its channel."""
+    if webhook.role_id is None:
+        return
+    if webhook.role_id == scope.guild.id:
+        raise ApiError(UNKNOWN_ROLE)
+    role = scope.get_role(webhook.role_id, UNKNOWN_ROLE)
+    permissions = scope.permissions_in(scope.snapshot.channels[webhook.channel_id])
+    if not role.mentionable and not permissions & P.MENTION_EVERYONE:
+        raise missing_permissions(P.MENTION_EVERYONE)
+
+
+def _validate_tag(scope: ChannelScope, webhook: Webhook) -> None:
+    """Raise unless the caller could give a post in the feed's channel its tag, or none."""
+    channel = scope.snapshot.channels[webhook.channel_id]
+    if channel.type not in FORUM_TYPES and webhook.tag_id is None:
+        return
+    there = ChannelScope(scope.runtime, scope.aggregate, scope.caller, {"channel_id": channel.id})
+    there.authorize()
+    validate_tags(there, channel, [] if webhook.tag_id is None else [webhook.tag_id])
+
+
+async def _serialize(scope: GuildScope, webhook: Webhook, feed: Feed | None) -> FeedObject:
+    """Serialize a feed. A repair can leave its webhook without the row."""
+    runtime, snapshot = scope.runtime, scope.snapshot
+    url = feed and unseal_url(runtime, feed)
+    problem = feed.problem if feed and url else "url_lost"
+    has_role = webhook.role_id in snapshot.roles
+    can_mention = get_mentionable_role_id(snapshot, webhook, runtime.wall_ms()) is not None
+    return FeedObject(
+        id=str(webhook.id),
+        channel_id=str(webhook.channel_id),
+        name=webhook.name,
+        avatar=webhook.avatar,
+        role_id=str(webhook.role_id) if has_role else None,
+        tag_id=str(webhook.tag_id) if webhook.tag_id else None,
+        host=host_of(url or ""),
+        url=url if feed and feed.is_public else None,
+        checked_at=timestamp(feed.checked_at_ms) if feed and feed.checked_at_ms else None,
+        problem="disabled" if runtime.feeds.web is None else problem,
+        paused=await is_webhook_paused(runtime, snapshot, webhook),
+        mention_denied=has_role and not can_mention,
+    )

@@ -1,0 +1,131 @@
+"""Checks the feeds that are due, in the leader of their guild.
+
+A check loads the guild only if there is something to post, so quiet feeds keep no guild in memory.
+"""
+
+import asyncio
+import logging
+import random
+
+from msgspec.structs import replace
+
+from hearth.actions.webhooks.feeds.posting import (
+    FeedIcon,
+    FeedPost,
+    post_feed_entry,
+    set_feed_avatar,
+)
+from hearth.actions.webhooks.feeds.reader import read_feed, unseal_url
+from hearth.core.errors import TAG_REQUIRED, ApiError
+from hearth.core.operations import SYSTEM
+from hearth.core.ports.errors import StorageError, failure_reason
+from hearth.core.retry import MAX_RETRY_AFTER_S, backoff_s
+from hearth.core.webhooks.feeds.models import Feed, FeedDocument, FeedError, FeedProblem
+from hearth.core.webhooks.feeds.selection import select_entries
+from hearth.core.webhooks.feeds.urls import host_of
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.moderation.paused import WEBHOOK_PAUSED_REASON
+from hearth.runtime.runtime import Runtime
+
+logger = logging.getLogger(__name__)
+
+POLL_INTERVAL_S = 60.0
+"""How often the job looks for due feeds."""
+
+CHECK_INTERVAL_S, MAX_BACKOFF_S = 900.0, 6 * 3600.0
+
+JITTER = 0.2
+"""Each wait is up to this fraction longer, which spreads feeds that were added together."""
+
+INTERRUPTED_DELAY_MS = 120_000
+"""The wait before a check is repeated that has stored no result."""
+
+BATCH_SIZE = 25
+
+MAX_PENDING_CHECKS = 1000
+
+
+async def check_due_feeds(runtime: Runtime) -> bool:
+    """Start the checks that are due; return whether there may be more."""
+    if runtime.feeds.web is None or len(runtime.feeds.checks) >= MAX_PENDING_CHECKS:
+        return False
+    wall_ms = runtime.wall_ms()
+    # No wait is longer, so a later time comes from a wrong clock.
+    latest_ms = wall_ms + int(1000 * MAX_RETRY_AFTER_S * (1 + JITTER))
+    due = await runtime.metadata.due_feeds(wall_ms, latest_ms, BATCH_SIZE, runtime.jobs.partitions)
+    if not due:
+        return False
+    # This comes first, so that a full disk or a crash loop doesn't hammer the sites.
+    await runtime.metadata.postpone_feeds([feed.id for feed in due], wall_ms + INTERRUPTED_DELAY_MS)
+    for feed in due:
+        start_check(runtime, feed)
+    return len(due) == BATCH_SIZE
+
+
+# On a crash: a job repeats the step.
+def start_check(runtime: Runtime, feed: Feed) -> asyncio.Task[None]:
+    """Return the task that checks a feed, which may be running already."""
+    checks = runtime.feeds.checks
+    if feed.id not in checks:
+        work = _check_in_turn(runtime, feed.id, feed.guild_id, unseal_url(runtime, feed))
+        checks[feed.id] = runtime.jobs.start(feed.guild_id, work, name="feed")
+        checks[feed.id].add_done_callback(lambda _: checks.pop(feed.id))
+    return checks[feed.id]
+
+
+async def _check_in_turn(runtime: Runtime, feed_id: int, guild_id: int, url: str | None) -> None:
+    state = runtime.feeds
+    # In this order, one guild's slow feeds or one slow host can't take all slots.
+    async with state.guild_slots(guild_id), state.host_slots(host_of(url or "")), state.slots:
+        try:
+            feed = await runtime.metadata.get_feed(feed_id)
+            if feed is not None and runtime.feeds.web is not None:
+                await runtime.write([await _check(runtime, feed)])
+        except (ApiError, StorageError) as error:
+            logger.warning("feed delayed id=%d reason=%s", feed_id, failure_reason(error))
+
+
+async def _check(runtime: Runtime, feed: Feed) -> Feed:
+    """Post a feed's new entries, and return its next state."""
+    wait_s = CHECK_INTERVAL_S
+    try:
+        after, document = await read_feed(runtime, feed)
+        if document is not None:
+            after = await _deliver(runtime, after, document)
+        after = replace(after, succeeded_at_ms=runtime.wall_ms(), failures=0, problem=None)
+    except FeedError as error:
+        logger.debug("feed check failed id=%d reason=%s", feed.id, error.problem)
+        after = replace(feed, failures=feed.failures + 1, problem=error.problem)
+        wait_s = backoff_s(feed.failures, CHECK_INTERVAL_S, MAX_BACKOFF_S, error.retry_after_s)
+    except ApiError as error:
+        if error.error.status >= 500:
+            raise
+        # The site works, so there is no reason to back off.
+        after = replace(feed, failures=0, problem=_classify_rejection(error))
+    wall_ms = runtime.wall_ms()
+    due_at_ms = wall_ms + int(1000 * wait_s * random.uniform(1, 1 + JITTER))  # noqa: S311
+    is_gone = after.problem == "gone"
+    return replace(after, checked_at_ms=wall_ms, due_at_ms=None if is_gone else due_at_ms)
+
+
+def _classify_rejection(error: ApiError) -> FeedProblem | None:
+    if error.extra.get("reason") == WEBHOOK_PAUSED_REASON:
+        return None  # The list shows a pause for exactly as long as it lasts.
+    return "tag_required" if error.error is TAG_REQUIRED else "rejected"
+
+
+# On a crash: a job repeats the step.
+async def _deliver(runtime: Runtime, feed: Feed, document: FeedDocument) -> Feed:
+    await runtime.load.wait_for_idle()
+    params, download = {"webhook_id": feed.id}, runtime.webhooks.download
+    if feed.succeeded_at_ms is None and document.icon_url and download:
+        icon = await download(document.icon_url, feed.id)
+        if icon is not None:
+            await dispatch(runtime, set_feed_avatar, SYSTEM, params, FeedIcon(icon))
+    selection = select_entries(document.entries, feed.seen, feed.succeeded_at_ms, runtime.wall_ms())
+    for index, entry in enumerate(selection.posts):
+        post = FeedPost(entry, mentions_role=index == 0)
+        await dispatch(runtime, post_feed_entry, SYSTEM, params, post)
+    if selection.has_backlog:  # The next check needs the entries again, even if nothing changes.
+        feed = replace(feed, etag=None, last_modified=None, digest=b"")
+    return replace(feed, seen=selection.seen)

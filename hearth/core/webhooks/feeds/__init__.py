@@ -1,0 +1,1 @@
+"""Feeds: RSS, Atom and JSON feeds whose new entries a webhook posts."""

@@ -1,0 +1,137 @@
+"""Feed models. A feed has the ID of its webhook, which holds everything that managers set."""
+
+from typing import Annotated, Literal
+
+from msgspec import UNSET, Meta, Struct, UnsetType
+
+from hearth.core.serialization import Snowflake
+from hearth.core.webhooks.models import Name
+from hearth.core.wire_names import wire_name
+
+MAX_FEEDS_PER_GUILD = 100
+
+MAX_FEED_BYTES = 2 << 20
+"""Only the start of a larger feed is read, which usually has its newest entries."""
+
+MAX_URL_LENGTH = 2048
+
+FeedProblem = Literal[
+    "disabled", "invalid_url", "blocked", "unreachable", "certificate", "forbidden", "not_found",
+    "gone", "busy", "server_error", "no_feed", "too_large", "too_complex", "url_lost",
+    "tag_required", "rejected",
+]  # fmt: skip
+"""Why a check has failed. Clients translate these, because details could reveal the URL."""
+
+
+class FeedError(Exception):
+    """A feed could not be read or posted."""
+
+    def __init__(self, problem: FeedProblem, retry_after_s: float = 0.0) -> None:
+        super().__init__(problem)
+        self.problem: FeedProblem = problem
+        self.retry_after_s = retry_after_s
+
+
+@wire_name("Feed")
+class Feed(Struct, frozen=True, gc=False, kw_only=True):
+    """A feed's URL and polling state. The URL is encrypted, because it may contain a token."""
+
+    id: int
+    guild_id: int
+    sealed_url: bytes
+    is_public: bool
+    """Whether the URL has no secret, or anybody can find it from an address that has none."""
+    due_at_ms: int | None
+    """None if the site has said that the feed is gone for good."""
+    checked_at_ms: int | None = None
+    succeeded_at_ms: int | None = None
+    """None until the first successful check, before which the URL may be that of a web page."""
+    failures: int = 0
+    problem: str | None = None
+    etag: str | None = None
+    last_modified: str | None = None
+    digest: bytes = b""
+    """The hash of the last body, which saves parsing for sites without conditional requests."""
+    seen: bytes = b""
+    """The hashes in the fingerprints of recent entries, concatenated."""
+
+
+class FeedEntry(Struct, frozen=True, gc=False, kw_only=True):
+    """An entry as plain text. Its URLs are absolute, and use HTTP or HTTPS."""
+
+    fingerprint: bytes
+    title: str = ""
+    summary: str = ""
+    url: str = ""
+    image_url: str = ""
+    published_ms: int | None = None
+
+
+class FeedDocument(Struct, kw_only=True):
+    """A parsed response: a feed, a web page that may link to one, or a problem."""
+
+    problem: FeedProblem | None = None
+    title: str = ""
+    icon_url: str = ""
+    entries: list[FeedEntry] = []
+    """Newest first, as far as the feed tells."""
+    feed_url: str = ""
+    """The feed that a web page links to."""
+
+
+class FeedObject(Struct, gc=False, kw_only=True):
+    """A feed. `id` is also that of its webhook. `url` is null if it may contain a secret."""
+
+    id: str
+    channel_id: str
+    name: str
+    avatar: str | None
+    role_id: str | None
+    tag_id: str | None
+    host: str
+    url: str | None
+    checked_at: str | None
+    problem: str | None
+    paused: bool
+    """True while the member who answers for the feed is sanctioned."""
+    mention_denied: bool
+    """True if that member can no longer mention the role."""
+
+
+class FeedEntryObject(Struct, gc=False, kw_only=True):
+    """An entry as plain text."""
+
+    title: str
+    summary: str
+    published_at: str | None
+
+
+class FeedPreviewObject(Struct, gc=False, kw_only=True):
+    """The name and the newest entry of a feed, or the reason why it can't be read."""
+
+    problem: FeedProblem | None = None
+    name: str | None = None
+    entry: FeedEntryObject | None = None
+
+
+class FeedAddress(Struct, kw_only=True):
+    """Body of preview_feed. `url` is that of a feed, a website or a YouTube channel."""
+
+    url: Annotated[str, Meta(min_length=1, max_length=MAX_URL_LENGTH)]
+
+
+class FeedCreate(FeedAddress, kw_only=True):
+    """Body of create_feed. The name defaults to the URL's host. `tag_id` is a forum's tag."""
+
+    name: Name | None = None
+    role_id: Snowflake | None = None
+    tag_id: Snowflake | None = None
+
+
+class FeedPatch(Struct, kw_only=True):
+    """Body of update_feed."""
+
+    name: Name | UnsetType = UNSET
+    channel_id: Snowflake | UnsetType = UNSET
+    role_id: Snowflake | UnsetType | None = UNSET
+    tag_id: Snowflake | UnsetType | None = UNSET

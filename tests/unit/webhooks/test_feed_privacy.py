@@ -1,0 +1,111 @@
+"""Which URLs of feeds are public, and what a private feed may post."""
+
+from html import escape
+
+import pytest
+
+from hearth.core.webhooks.feeds.models import FeedDocument
+from hearth.core.webhooks.feeds.privacy import is_public_url
+from hearth.store.images.feeds import parse_feed
+from tests.support.feed_site import rss
+
+UUID = "0b9c1a52-7d3e-4f60-8a11-5c2e9d7f4b36"
+CHANNEL = "UC" + "a1" * 11
+
+# Each case is a feed's URL, the link to its website, and the link of an entry.
+PUBLIC = [
+    "a.example/feed/ a.example a.example/2027/01/feed-the-kiln/",
+    "a.example/?feed=rss2 a.example a.example/?p=12",
+    "a.example/blog/index.xml a.example a.example/blog/glaze",
+    "a.example/feeds/posts/default?alt=rss a.example a.example/2027/glaze.html",
+    "feeds.feedburner.com/KilnNews a.example feeds.feedburner.com/~r/KilnNews/~3/a",
+    "a.example/@ann.rss a.example/@ann a.example/@ann/1",
+    "github.com/ann/kiln2/releases.atom github.com github.com/ann/kiln2/releases/tag/v1",
+    "www.reddit.com/r/Pottery/.rss www.reddit.com www.reddit.com/r/Pottery/comments/1/a/",
+    "store.steampowered.com/feeds/news/app/4400/ a.example store.steampowered.com/news/app/4400/1",
+    f"www.youtube.com/feeds/videos.xml?channel_id={CHANNEL} a.example www.youtube.com/watch?v=a",
+]
+# These could have a secret, but their links don't repeat it.
+UNKNOWN = [
+    "a.example/writing/rss.xml a.example/writing a.example/writing/glaze",
+    "a.example/my-game-2/devlog.rss a.example/my-game-2 a.example/my-game-2/devlog/1",
+    "a.example/category/glaze/feed/ a.example a.example/a-blue-glaze/",
+    "a.example/feed.php?f=5 a.example a.example/viewtopic.php?f=5&t=1",
+    "a.example/rss/kiln kiln.example kiln.example/1",
+    "www.reddit.com/r/Pottery/top/.rss?t=week a.example www.reddit.com/r/Pottery/comments/1/a_week",
+]
+# SECRET stands for each kind of token. Their links work, unless they repeat it.
+PRIVATE = {
+    "patreon": "www.patreon.com/rss/kiln?auth=SECRET www.patreon.com/kiln www.patreon.com/posts/1",
+    "substack": "api.substack.com/feed/podcast/123/private/SECRET.rss a.example a.example/p/glaze",
+    "supercast": "kiln.supercast.com/feeds/SECRET kiln.supercast.com kiln.supercast.com/episodes/1",
+    "github": "github.com/ann.private.atom?token=SECRET github.com/ann github.com/ann/kiln/pull/1",
+    "gitlab": "a.example/kiln/-/issues.atom?feed_token=SECRET a.example/kiln a.example/kiln/-/1",
+    "reddit": "www.reddit.com/.rss?feed=SECRET&user=potter www.reddit.com www.reddit.com/r/a/1",
+    "discourse": "a.example/c/staff/3.rss?api_key=SECRET&api_username=bot a.example a.example/t/1",
+    "jellyfin": "a.example/Items/Latest?api_key=SECRET a.example a.example/web/#/details?id=1",
+    "redmine": "a.example/projects/kiln/issues.atom?key=SECRET a.example a.example/issues/1",
+    "directory": "a.example/SECRET/feed a.example a.example/posts/1",
+    "bare query": "a.example/feed?SECRET a.example a.example/posts/1",
+    "password": "ann:SECRET@a.example/feed a.example a.example/posts/1",
+    "link to itself": "a.example/SECRET/feed a.example/SECRET/feed a.example/posts/1",
+}
+SECRETS = ["k3x9", "sunshine", "blue-clay-pot", "48151623", "xKqPzRtW", UUID, "aB3%2Bx_9%3D"]
+
+
+def split(case: str) -> list[str]:
+    return [f"https://{address}" for address in case.split()]
+
+
+def read(url: str, site: str, *fields: str, redirect: str = "") -> FeedDocument:
+    items = (f"<item><guid>{index}</guid>{each}</item>" for index, each in enumerate(fields))
+    text = rss(*items, more=f"<link>{escape(site)}</link><title>For {escape(url)}</title>")
+    return parse_feed(text.encode(), "text/xml", redirect or url, "" if is_public_url(url) else url)
+
+
+def link_to(url: str) -> str:
+    return f"<title>a</title><link>{escape(url)}</link>"
+
+
+@pytest.mark.parametrize("case", PUBLIC + UNKNOWN)
+def test_a_public_feed_keeps_its_links(case: str) -> None:
+    url, site, link = split(case)
+    assert is_public_url(url) == (case in PUBLIC)
+    assert read(url, site, link_to(link)).entries[0].url == link
+
+
+@pytest.mark.parametrize("case", PRIVATE.values(), ids=PRIVATE)
+def test_a_private_feed_keeps_its_links_but_never_repeats_its_secret(case: str) -> None:
+    for secret in SECRETS:
+        url, site, link = split(case.replace("SECRET", secret))
+        repeats = [
+            *map(link_to, [url, "#top", f"/{secret}/1", f"/a?t={secret}", f"/e/{secret}.html"]),
+            link_to(f"https://ann:{secret}@b.example/"),
+            link_to(f"https://b.example/?next=%2Fa%3Fkey%3D{secret}"),
+            f"<title>{escape(url)}</title>",
+            f"<description>{'x' * 270} {escape(url)}</description>",
+            f"<title>a</title><enclosure url='/a.png?key={secret}' type='image/png'/>",
+        ]
+        document = read(url, site, link_to(link), *repeats)
+        assert not is_public_url(url)
+        assert document.entries[0].url == link
+        assert len(document.entries) == 1 + len(repeats)
+        texts = [(each.title, each.summary, each.url, each.image_url) for each in document.entries]
+        assert secret[:4] not in repr([document.title, texts])
+
+
+@pytest.mark.parametrize("secret", ["k3x9", UUID, "qwzrtplkjhgfdsamnb"])
+def test_a_token_is_hidden_anywhere_even_if_the_websites_link_has_it(secret: str) -> None:
+    url, site = split(f"a.example/{secret}/feed a.example/{secret}/")
+    links = f"{site}1", f"/a_{secret}-1", f"https://{secret}.b.example/"
+    document = read(url, site, *map(link_to, links), f"<title>Key: {secret}.</title>")
+    assert secret not in repr(document)
+
+
+def test_a_withheld_link_leads_to_the_website() -> None:
+    url, site, moved = split("a.example/feed?key=sunshine a.example/ b.example/moonlight/feed")
+    file = "<title>a</title><enclosure url='https://b.example/other-token.mp3' type='audio/mpeg'/>"
+    fields = link_to("/?key=sunshine"), link_to("next"), file, "<title>Sunshine</title>"
+    entries = read(url, site, *fields, redirect=moved).entries
+    assert [entry.url for entry in entries] == [site, site, site, ""]
+    assert entries[-1].title == "Sunshine"
