@@ -24,6 +24,7 @@ const STAGES: Record<string, Record<string, RegExp[]>> = {
     emoji: [/^core\/messages\/emoji\/index/],
     bots: [/^parts\/bots\/(answers|components|commands\/Commands)/, /\/automod\/Alert/],
     calls: [/^(actions\/|parts\/)?voice\/(?!recorder)/],
+    viewer: [/\/Viewer\./],
     panels: [/\/(Search|Inbox|CatchUp|Pins|Gallery|ThreadList|Forum)\./],
     // Menus, pickers, profiles, banners and notifications.
     chat: [

@@ -10,6 +10,8 @@ import { PHONE_QUERY } from "./src/ui/layout/breakpoints.ts";
 import { catalogs, LANGUAGES } from "./vite.catalogs.ts";
 import { areaChunks } from "./vite.chunks.ts";
 import { classNames, inlineClasses } from "./vite.classNames.ts";
+import { settingsIndex } from "./vite.settings.ts";
+import { wat } from "./vite.wat.ts";
 
 /** What the browser gets is compressed once, here. */
 function precompressed(): Plugin {
@@ -32,31 +34,8 @@ function precompressed(): Plugin {
   };
 }
 
-/** RNNoise's WebAssembly as a file of its own: its package has it only inside of a script. */
-function rnnoise(): Plugin {
-  const name = "virtual:rnnoise";
-  let build = false;
-  return {
-    name: "rnnoise",
-    configResolved(config) {
-      build = config.command === "build";
-    },
-    resolveId: (id) => (id === name ? `\0${name}` : undefined),
-    load(id) {
-      if (id !== `\0${name}`) return undefined;
-      const script = readFileSync(join(import.meta.dirname, "node_modules/@jitsi/rnnoise-wasm/dist/rnnoise-sync.js"), "utf8");
-      const [, body] = /base64,([A-Za-z0-9+/=]{1000,})/.exec(script) ?? [];
-      if (!body) this.error("There is no WebAssembly in @jitsi/rnnoise-wasm.");
-      // What serves while one writes has no place to put a file.
-      if (!build) return `export const moduleUrl = "data:application/wasm;base64,${body}";`;
-      const file = this.emitFile({ type: "asset", name: "rnnoise.wasm", source: Buffer.from(body as string, "base64") });
-      return `export const moduleUrl = import.meta.ROLLUP_FILE_URL_${file};`;
-    },
-  };
-}
-
 /** Files that the client can do without while there is no server, or while transfers take all connections. */
-const LATER = /\.(wasm|txt)$|^assets\/(prism|twemoji)-|^assets\/inter-(?!latin-wght)|^(badge|icon)-(?!192)/;
+const LATER = /\.(wasm|bin|txt)$|^assets\/(prism|twemoji)-|^assets\/inter-(?!latin-wght)|^(badge|icon)-(?!192)/;
 
 const TRANSLATION = new RegExp(`^/assets/(${LANGUAGES.join("|")})-`);
 const CONSTANTS = { LANGUAGES: JSON.stringify(["en", ...LANGUAGES]) };
@@ -155,7 +134,7 @@ export default defineConfig({
   define: CONSTANTS,
   json: { namedExports: false },
   css: { postcss: { plugins: [phoneMedia] } },
-  plugins: [solid({ babel: inlineClasses }), classNames(), early(), precompressed(), rnnoise(), catalogs(), areaChunks(), worker()],
+  plugins: [solid({ babel: inlineClasses }), classNames(), early(), precompressed(), wat(), catalogs(), settingsIndex(), areaChunks(), worker()],
   worker: {
     format: "es",
     // Only the highlighter's worker has chunks. The prefix keeps them out of the precache.

@@ -11,6 +11,7 @@ from pathlib import Path
 
 import click
 
+from tests.demo.busy import make_busy
 from tests.demo.community import create_demo
 from tests.demo.content import MEMBER, OWNER
 from tests.support.harness import PASSWORD, Server
@@ -18,11 +19,13 @@ from tests.support.lived_in.cache import copy_lived_in
 from tests.support.lived_in.model import ACCOUNTS, FULL
 
 
-async def serve(server: Server, wait: Callable[[], Awaitable[object]]) -> None:
+async def serve(server: Server, wait: Callable[[], Awaitable[object]], *, busy: bool) -> None:
     """Fill the server, and keep some members online until the program is interrupted."""
     click.echo("Creating the demo community...")
     demo = await create_demo(server)
     async with demo.online():
+        if busy:
+            await make_busy(server, demo, MEMBER)
         accounts = {
             OWNER: "owns the community and operates the server",
             MEMBER: "is an ordinary member",
@@ -52,7 +55,8 @@ def print_logins(server: Server, accounts: dict[str, str]) -> None:
 @click.option("--port", type=click.IntRange(1, 65535), default=8080, show_default=True)
 @click.option("--cluster", is_flag=True, help="Run three nodes and their storage engines.")
 @click.option("--lived-in", is_flag=True, help="Serve three years of data and 100,000 members.")
-def main(port: int, cluster: bool, lived_in: bool) -> None:
+@click.option("--busy", is_flag=True, help="Give the member 20 communities and 300 DMs.")
+def main(port: int, cluster: bool, lived_in: bool, busy: bool) -> None:
     """Start a temporary server with a demo community."""
     if cluster and lived_in:
         raise click.UsageError("The lived-in server has only one node. Use make demo.")
@@ -71,13 +75,13 @@ def main(port: int, cluster: bool, lived_in: bool) -> None:
             from tests.demo.cluster import operate, start_cluster  # Needs the test dependencies.
 
             nodes = start_cluster(stack, folder, port)
-            asyncio.run(serve(nodes[0], partial(operate, nodes)))
+            asyncio.run(serve(nodes[0], partial(operate, nodes), busy=busy))
         elif lived_in:
             serve_lived_in(stack, Server(folder / "data", port=port))
         else:
             server = Server(folder / "data", port=port).start()
             stack.callback(server.stop)
-            asyncio.run(serve(server, asyncio.Event().wait))
+            asyncio.run(serve(server, asyncio.Event().wait, busy=busy))
 
 
 if __name__ == "__main__":

@@ -111,3 +111,33 @@ FORMATTING = (
 )
 
 MARKUP = "**bold** $moon :warning: $otter $Moderators $general $soon [link](https://example.org)"
+
+OTHER_COMMUNITIES = (
+    "Board Game Burrow",
+    "Книжный клуб",
+    "Sourdough Support Group",
+    "🚲 Sunday Riders",
+    "등산 모임",
+    "Retro Repair",
+    "The Very Long Campaign (Tuesdays and Thursdays)",
+    "Allotment",
+    "摄影俱乐部",
+    "Speedrun Snails",
+    "Choir",
+    "Balkon Bahçesi",
+    "Homelab Hamsters",
+    "نادي الشطرنج",
+    "Family",
+    "Pixel Pond",
+    "Knitting After Dark",
+    "Class of '19",
+    "Stargazers",
+)
+"""The further communities of the busy account."""
+
+TRAITS = "brave calm clever cozy early fuzzy gentle grumpy hungry lucky quiet shy sly swift tiny"
+ANIMALS = (
+    "badger beaver bison crane ferret gecko heron ibex koala lemur "
+    "lynx marten moose newt puffin raven seal tapir walrus yak"
+)
+"""Each pair of a trait and an animal names one of the busy account's acquaintances."""

@@ -1,7 +1,7 @@
 """Runs `make screens`: contact sheets of the web client, or the manual's screenshots.
 
-Both show the demo community. They need Chromium, and Noto's fonts for Asian scripts. The quick
-start's screenshots also need Pebble and certutil.
+Both show the demo community, and the sheets use a busy account. They need Chromium, and Noto's
+fonts for Asian scripts. The quick start's screenshots also need Pebble and certutil.
 """
 
 import asyncio
@@ -15,7 +15,9 @@ import click
 from playwright.async_api import Browser, FloatRect, async_playwright
 from playwright.async_api import Error as PageError
 
+from tests.demo.busy import make_busy
 from tests.demo.community import Demo, create_demo
+from tests.demo.content import OWNER
 from tests.screens.manual import replace_screenshots
 from tests.screens.sheets import write_sheet
 from tests.screens.tour import DEVICES, Tour
@@ -59,6 +61,7 @@ async def make_sheet(
 async def make_sheets(
     browser: Browser, server: Server, demo: Demo, devices: list[str], languages: dict[Scheme, str]
 ) -> None:
+    await make_busy(server, demo, OWNER)
     SHEETS_DIR.mkdir(parents=True, exist_ok=True)
     for name in devices:
         for scheme, language in languages.items():

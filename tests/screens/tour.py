@@ -165,6 +165,9 @@ class Tour:
         await self.page.get_by_role("option").first.wait_for()
         yield "suggestions"
         await composer.fill("")
+        # The picker replaces a real keyboard, but the simulated one would stay.
+        if self._device.keyboard_px:
+            return
         await self._press(self._find("button", "Emoji"))
         await self.page.get_by_role("dialog").get_by_role("tab").first.wait_for()
         yield "emoji"
@@ -186,7 +189,7 @@ class Tour:
         if self._device.is_phone:
             await self._go_home()
             yield "channels"
-            for tab in ("DMs", "You"):
+            for tab in ("Home", "You"):
                 await self._press(self._find("button", tab))
                 yield tab
         await self._press(self._find("button", "Inbox"))
@@ -204,7 +207,10 @@ class Tour:
         }
         for name, path in pages.items():
             await navigate(self.page, path)
-            await self.page.locator("a[href^='/settings/']").first.wait_for(state="attached")
+            # The previous page stays until the next one's code has arrived.
+            links = path if "/guild/" in path else "/settings"
+            await self.page.locator(f"a[href^='{links}/']").first.wait_for(state="attached")
+            await self.page.get_by_role("heading", level=1).first.wait_for()
             yield name
 
     async def _call(self) -> AsyncIterator[str]:
@@ -213,6 +219,8 @@ class Tour:
         await navigate(self.page, self._demo.path("Lobby"))
         await self._press(self._find("button", "Join voice"))
         await self.page.locator("[data-voice=connected]").first.wait_for(state="attached")
+        await self._press(self._find("button", "Turn on camera"))
+        await self._find("button", "Turn off camera").wait_for()
         if not self._device.keyboard_px:
             yield "call"
         await self._open("general")

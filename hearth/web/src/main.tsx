@@ -13,10 +13,11 @@ import { language } from "./i18n/index.ts";
 import { common as text } from "./i18n/common.ts";
 import { refusals } from "./i18n/refusals.ts";
 import { LoadStatus, Placeholder } from "./parts/shell/LoadStatus.tsx";
+import { land, landingPath } from "./parts/shell/landing.ts";
 import { watchUpdates } from "./parts/shell/update.ts";
 import { Authorize, CodeLogin, Console, Entry, entryOf, Invite, isOpen, MailPage, Move, Recover, Settings, Setup, Sso, TalkButton, Trust, UseTemplate, VoiceCheck, Welcome, withoutSecret } from "./routes.ts";
 import { awaited, setAwaited, wanted } from "./store/oauth/awaited.ts";
-import { applyPrefs, places } from "./store/shell/prefs.ts";
+import { applyPrefs } from "./store/shell/prefs.ts";
 import { session } from "./store/users/session.ts";
 import { unsavedKey } from "./store/users/unsavedKey.ts";
 import { painted, whenSettled } from "./store/shell/settled.ts";
@@ -51,7 +52,6 @@ if (window.trustedTypes) {
   setTrustedTypesPolicy(window.trustedTypes.createPolicy("solid", { createHTML: (html: string) => html }));
 }
 
-const HOME = "/channels/@me";
 const isView = (at: string) => /^\/(channels|console|discover|events|template|settings|welcome|oauth2\/authorize)(\/|$)/.test(at);
 const isRequest = () => path().startsWith("/oauth2/");
 
@@ -70,10 +70,14 @@ function App(): JSX.Element {
       if (!now) navigate("/login", { replace: true });
     } else if (!now) {
       setArriving(false);
-      if (!isView(path())) navigate(awaited() || wanted.path || places()[""] || HOME, { replace: true });
+      if (!isView(path())) {
+        const first = awaited() || wanted.path || landingPath();
+        if (!first) return;
+        land(first);
+      }
       setAwaited("");
       wanted.path = "";
-    } else if (!arriving() && (now.kind === "login" || now.kind === "register")) navigate(HOME, { replace: true });
+    } else if (!arriving() && (now.kind === "login" || now.kind === "register")) navigate("/", { replace: true });
   });
   const forms = () => {
     const now = entry();

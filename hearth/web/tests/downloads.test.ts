@@ -3,11 +3,8 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { download } from "../src/api/download.ts";
 import { announce } from "../src/core/api/link.ts";
 import { playClip } from "../src/voice/playback/clip.ts";
-import { makeSuppressor } from "../src/voice/suppressor.ts";
+import { loadModel } from "../src/voice/suppression/download.ts";
 import { installWebKit } from "./support/webkit.ts";
-
-vi.mock("virtual:rnnoise", () => ({ moduleUrl: "/rnnoise.wasm" }));
-vi.mock("../src/voice/suppressor.worklet.ts?worker&url", () => ({ default: "/worklet.js" }));
 
 const hang: typeof fetch = (_, init) => new Promise((_done, fail) => init?.signal?.addEventListener("abort", fail));
 
@@ -72,9 +69,7 @@ test("a sound fails on a dead connection", async () => {
   expect(await stateAfter(clip, 100, "dead")).toBe("failed");
 });
 
-test("noise suppression fails on a dead connection, because the microphone waits for it", async () => {
+test("noise suppression fails on a dead connection, so that the next call tries again", async () => {
   vi.stubGlobal("fetch", hang);
-  const context = { sampleRate: 48_000, audioWorklet: { addModule() {} } } as unknown as AudioContext;
-  const suppressor = makeSuppressor(context, () => {});
-  expect(await stateAfter(suppressor, 100, "dead")).toBe("failed");
+  expect(await stateAfter(loadModel(), 100, "dead")).toBe("failed");
 });

@@ -262,6 +262,15 @@ test("a scanned code names its account, and never replaces the session of anothe
   expect(read("token", "")).toBe("mine");
 });
 
+test("a typed code is checked once it is complete, and logs in only after a question", async () => {
+  const requested = serve(CODE_ROUTES);
+  render(() => <CodeLogin code="" />);
+  for (const value of ["abcd", "abcd-efg", "abcd-efgh"])
+    fireEvent.input(screen.getByLabelText("Login code"), { target: { value } });
+  await screen.findByText("Log in as eve?");
+  expect(requested).toEqual(["POST /auth/login-code/check"]);
+});
+
 test("a logged-in browser ignores a scanned code", async () => {
   const requested = serve(CODE_ROUTES);
   keep("token", "mine");
@@ -299,7 +308,6 @@ test("the approving device finds its claimed code again after a reload", async (
   render(() => <AddDevice onClose={onClose} />);
   fireEvent.input(await screen.findByLabelText("Number on the new device", {}, { timeout: 3000 }), { target: { value: "123" } });
   expect(screen.queryByText(/network/)).toBeNull();
-  await click("Log in device");
   await vi.waitFor(() => expect(onClose).toHaveBeenCalledOnce());
   cleanup();
   expect(requested).not.toContain("DELETE /auth/login-code");

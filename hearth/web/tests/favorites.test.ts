@@ -70,7 +70,7 @@ test("at the limit, only a channel that is gone makes room", async () => {
   share(manyIds());
   for (const id of manyIds()) if (id !== "5007") receive("CHANNEL_CREATE", channel(id));
   await setFavorite(TEXT, true);
-  await expect(setFavorite(FORUM, true)).rejects.toThrow("limit for favorites and pinned DMs (100)");
+  await expect(setFavorite(FORUM, true)).rejects.toThrow("limit for favorites (100)");
   expect(requests).toEqual(["DELETE 5007", `PUT ${TEXT}`]);
 });
 

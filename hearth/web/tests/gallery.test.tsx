@@ -46,7 +46,8 @@ const tiles = () => screen.queryAllByRole("listitem").map((item) => item.firstEl
 const expectTiles = (...names: string[]) => vi.waitFor(() => expect(tiles()).toEqual(names.map((name) => `Open ${name}`)), SLOW);
 const click = (name: string) => fireEvent.click(screen.getByRole("button", { name }));
 const viewer = () => screen.getByRole("dialog");
-const viewed = () => viewer().querySelector("img[draggable]")?.getAttribute("alt");
+const image = () => viewer().querySelector("[aria-hidden=false] img");
+const viewed = () => image()?.getAttribute("alt");
 const press = (key: string) => fireEvent.keyDown(viewer(), { key });
 
 function show(): void {
@@ -112,10 +113,11 @@ test("the viewer loads ahead, follows changes, and jumps to its message", async 
   await within(viewer()).findByText("1 of 4", {}, SLOW);
   press("ArrowRight");
   within(viewer()).getByText("cat");
-  const image = viewer().querySelector("img[draggable]");
+  const shown = image();
   receive("MESSAGE_CREATE", post(M3, "c.png"));
   receive("MESSAGE_DELETE", { id: M2, channel_id: TEXT });
-  expect(viewer().querySelector("img[draggable]")).toBe(image);
+  expect(viewed()).toBe("a.png");
+  expect(image()).toBe(shown);
   receive("MESSAGE_UPDATE", { id: M1, channel_id: TEXT, attachments: [file("aa.png"), file("aaa.png")] });
   expect(viewed()).toBe("aa.png");
   receive("MESSAGE_UPDATE", { id: M1, channel_id: TEXT, attachments: [file("aa.png", { flags: 8 })] });

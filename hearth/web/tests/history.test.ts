@@ -5,7 +5,9 @@ import { beforeEach, expect, test, vi } from "vitest";
 import { parsePlace } from "../src/core/guilds/channels/route.ts";
 import { returnToMainWindow } from "../src/parts/shell/keyboard/navigation.ts";
 import { isAvailable } from "../src/parts/shell/keyboard/shortcuts.ts";
-import { ensureOrigin, goBack, isInView, leadsToList } from "../src/parts/shell/pages.ts";
+import { land } from "../src/parts/shell/landing.ts";
+import { ensureOrigin, goBack, goHome, isInView, leadsToList } from "../src/parts/shell/pages.ts";
+import { revealSetting } from "../src/parts/shell/revealSetting.ts";
 import { isCatchingUp, setCatchingUp } from "../src/store/notifications/catchUp.ts";
 import {
   chatting,
@@ -85,6 +87,8 @@ test.each<[string, Step[], string]>([
   ["Forward to a closed dialog", [dialog, back, forward], "a"],
   ["a jump past a dialog", [open("b"), dialog, () => history.go(-2)], "a"],
   ["a redirect", [search, open("b"), () => navigate("/channels/c", { replace: true })], "c a+search a"],
+  ["a first page without a conversation", [() => navigate("/"), () => land("/channels/@me")], "@me+nav a"],
+  ["the way to Home", [goHome], "@me+nav a"],
   ["closed settings", [openHome, settings, () => navigate("/settings/keys"), () => returnToMainWindow()], "a+nav a"],
   ["the arrow to a list", [open("g/b"), openHome, open("g/c"), goBack, open("g/d"), goBack], "d+nav b a"],
   ["the arrow to the inbox", [openHome, inbox, open("g/b"), goBack], "a+nav+inbox a+nav a"],
@@ -181,6 +185,15 @@ test.each<[string, Step[], string]>([
   const [query, , dispose] = mountField();
   dispose();
   expect(query()).toBe(wanted);
+});
+
+test("a setting is revealed although the search box is still leaving the history", async () => {
+  const label = Object.assign(document.createElement("label"), { textContent: "Accent color" });
+  const main = document.body.appendChild(document.createElement("main"));
+  main.append(label);
+  await run(dialog, () => [dismiss(), settings(), revealSetting("Accent color")]);
+  await vi.waitFor(() => expect(label.dataset.found).toBe(""), 4000);
+  main.remove();
 });
 
 test("a secret in the fragment isn't stored", () => {

@@ -2,16 +2,25 @@
 // The inbox's rows, with the real stores and a scripted server.
 import { cleanup, fireEvent, render, screen } from "@solidjs/testing-library";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import Inbox from "../src/parts/notifications/inbox/Inbox.tsx";
 import { Mentions } from "../src/parts/notifications/inbox/Mentions.tsx";
 import { Excerpt } from "../src/parts/notifications/inbox/Row.tsx";
 import { Saved } from "../src/parts/notifications/inbox/Saved.tsx";
 import { Unread } from "../src/parts/notifications/inbox/Unread.tsx";
 import { MessageCard } from "../src/parts/shell/Panel.tsx";
+import { setConfirmedFocus } from "../src/store/messages/focus.ts";
+import { totalMentions } from "../src/store/notifications/reads.ts";
 import { connectionIs } from "../src/store/users/session.ts";
-import { bob, GROUP, logIn, M1, M2, message, receive, TEXT } from "./support/session.ts";
+import { ann, bob, GROUP, logIn, M1, M2, message, OTHER_GUILD, OTHER_TEXT, receive, TEXT, THREAD } from "./support/session.ts";
 
 const dismiss = vi.fn<() => Response>();
 const rows = () => screen.queryAllByRole("article");
+
+async function undo(): Promise<void> {
+  const button = screen.getByRole("button", { name: "Undo" });
+  fireEvent.click(button);
+  await vi.waitFor(() => expect(button.isConnected).toBe(false));
+}
 
 async function showMentions(): Promise<void> {
   render(() => (
@@ -75,24 +84,73 @@ test("Undo brings back a saved message with its reminder", async () => {
   render(() => <Saved />);
   const row = await screen.findByRole("article");
   fireEvent.click(row.querySelector("[data-clear]") as Element);
-  const undo = await screen.findByRole("button", { name: "Undo" });
+  await screen.findByText("The message is no longer saved.");
   expect(rows()).toHaveLength(0);
-  fireEvent.click(undo);
-  await vi.waitFor(() => expect(undo.isConnected).toBe(false));
+  await undo();
   expect(saves).toEqual([{ due_at }]);
   expect(rows()).toHaveLength(1);
 });
 
+test("Undo brings back a dismissed mention", async () => {
+  await showMentions();
+  const fetched = vi.spyOn(globalThis, "fetch");
+  fireEvent.click(rows()[0]?.querySelector("[data-clear]") as Element);
+  await screen.findByText("The mention is removed from your inbox.");
+  expect(rows()).toHaveLength(1);
+  await undo();
+  expect(fetched).toHaveBeenCalledWith(expect.stringContaining(`/mentions/${M2}`), expect.objectContaining({ method: "PUT" }));
+  expect(rows()).toHaveLength(2);
+});
+
+/** Answer every request with `respond`, and return the bodies of the bulk read marks. */
+function recordMarks(respond = () => Response.json([])): object[] {
+  const sent: object[] = [];
+  vi.stubGlobal("fetch", (url: string, { body }: RequestInit) => {
+    if (url.endsWith("/ack-bulk")) sent.push((JSON.parse(body as string) as { read_states: object }).read_states);
+    return Promise.resolve(respond());
+  });
+  return sent;
+}
+
 test("Undo makes a conversation unread from where it was", async () => {
   receive("MESSAGE_ACK", { channel_id: TEXT, message_id: M1 });
   receive("MESSAGE_CREATE", message(M2));
-  const fetched = vi.spyOn(globalThis, "fetch");
+  const sent = recordMarks();
   render(() => <Unread />);
   fireEvent.click(screen.getByRole("button", { name: "Mark as read" }));
   expect(rows()).toHaveLength(0);
-  const undo = screen.getByRole("button", { name: "Undo" });
-  fireEvent.click(undo);
-  await vi.waitFor(() => expect(undo.isConnected).toBe(false));
-  expect(fetched).toHaveBeenCalledWith(expect.stringContaining(`/${TEXT}/messages/${M1}/ack`), expect.anything());
-  expect(rows()).toHaveLength(1);
+  screen.getByText("#general is marked as read.");
+  await undo();
+  expect(sent.at(-1)).toEqual([{ channel_id: TEXT, message_id: M1, manual: true }]);
+  await vi.waitFor(() => expect(rows()).toHaveLength(1));
+});
+
+function receiveMentionsEverywhere(): void {
+  for (const id of [TEXT, THREAD, GROUP, OTHER_TEXT]) receive("MESSAGE_CREATE", message(M2, { channel_id: id, mentions: [ann] }));
+}
+
+test("Mark all as read takes one request, and so does its Undo", async () => {
+  receiveMentionsEverywhere();
+  setConfirmedFocus({ [OTHER_GUILD]: { channels: [] } });
+  const sent = recordMarks();
+  render(() => <Inbox />);
+  fireEvent.click(screen.getByRole("button", { name: "Mark all as read" }));
+  expect(totalMentions()).toBe(0);
+  screen.getByText("4 conversations are marked as read.");
+  await undo();
+  expect(totalMentions()).toBe(4);
+  expect(sent).toHaveLength(2);
+  // The page doesn't know the newest message of a channel without events.
+  expect(sent[0]).toContainEqual({ channel_id: OTHER_TEXT, message_id: M2, to_newest: true });
+  expect(sent[0]).toContainEqual({ channel_id: TEXT, message_id: M2, to_newest: false });
+  setConfirmedFocus({});
+});
+
+test("a refused Mark all as read leaves everything unread, and offers no Undo", async () => {
+  receiveMentionsEverywhere();
+  recordMarks(() => Response.json({ code: 50035, message: "Invalid Form Body" }, { status: 400 }));
+  render(() => <Inbox />);
+  fireEvent.click(screen.getByRole("button", { name: "Mark all as read" }));
+  await vi.waitFor(() => expect(screen.queryByRole("button", { name: "Undo" })).toBeNull());
+  expect(totalMentions()).toBe(4);
 });

@@ -139,7 +139,9 @@ test("favorites come first in the empty box and in steps, but Enter still return
 
 test("members of large communities come from the server", async () => {
   receive("GUILD_CREATE", guild("40", { large: true }));
-  vi.stubGlobal("fetch", () => Promise.resolve(Response.json([member(user("4", "otter"))])));
+  vi.stubGlobal("fetch", () =>
+    Promise.resolve(Response.json({ members: [{ guild_id: "40", member: member(user("4", "otter")) }], unavailable_ids: [] })),
+  );
   expect(ids("otter")).toEqual([]);
   await loadMembersNamed("otter");
   expect(ids("otter")).toEqual(["4"]);

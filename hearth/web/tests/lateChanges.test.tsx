@@ -42,7 +42,7 @@ test("only a change that no later page would send outlives its page", async () =
   await request("PATCH", "/users/@me/settings", { body: { status: "invisible" } });
   await edit(mine, "two", false);
   await vote(mine, [1]);
-  removeSoon(mine);
+  removeSoon([mine]);
   dispatchEvent(new Event("pagehide"));
   await vi.advanceTimersByTimeAsync(1);
   expect(http.mock.calls.map(([, init]) => Boolean(init.keepalive))).toEqual([true, false, false, true]);

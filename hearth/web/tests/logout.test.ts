@@ -3,12 +3,13 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { request, useToken } from "../src/api/client.ts";
 import { logOut, lost, resume } from "../src/actions/users/session.ts";
+import { removeSoon } from "../src/parts/messages/undo.ts";
 import { dropQuestion, question } from "../src/parts/shell/dialogs.ts";
 import { askToLogOut } from "../src/parts/users/askToLogOut.ts";
 import { enqueue } from "../src/store/messages/outbox.ts";
 import { keep, read } from "../src/store/shell/kept.ts";
 import { began, myId, session } from "../src/store/users/session.ts";
-import { logIn, TEXT } from "./support/session.ts";
+import { logIn, M1, message, TEXT } from "./support/session.ts";
 
 vi.mock("../src/gateway/network.ts");
 vi.mock("../src/gateway/pool.ts");
@@ -97,4 +98,13 @@ test.each(["this", "another"])("an unsent message of %s tab needs a confirmation
   expect(session.phase).toBe("in");
   void question()?.run();
   expect([session.phase, question(), read("outbox.1.5", null)]).toEqual(["out", null, null]);
+});
+
+test("a logout first sends a deletion that could still be undone, and waits for it only briefly", async () => {
+  removeSoon([message(M1)]);
+  askToLogOut();
+  await vi.advanceTimersByTimeAsync(1);
+  expect([http.mock.calls[0]?.[1].method, session.phase]).toEqual(["DELETE", "in"]);
+  await vi.advanceTimersByTimeAsync(1000);
+  expect(session.phase).toBe("out");
 });

@@ -5,11 +5,13 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { createPrivacyDraft } from "../src/parts/guilds/channels/privacyDraft.ts";
 import { PrivacyFields } from "../src/parts/guilds/channels/PrivacyFields.tsx";
 import { Markdown } from "../src/parts/messages/markup/Markdown.tsx";
+import { settings } from "../src/i18n/settings.ts";
+import { loadSettingsIndex } from "../src/parts/shell/settingsIndex.ts";
 import { guildPages, settingsSections } from "../src/parts/shell/settingsPages.ts";
-import { PrivateFace } from "../src/parts/users/Face.tsx";
+import { Face, PrivateFace } from "../src/parts/users/Face.tsx";
 import { Avatar } from "../src/ui/Avatar.tsx";
-import { GUILD_PAGE_TEXTS } from "../src/views/settings/guildPageTexts.ts";
 import { searchPages } from "../src/views/settings/searchPages.ts";
+import { EmojiRoles } from "../src/views/messages/EmojiRoles.tsx";
 import { ann, bob, GROUP, GUILD, guild, logIn, receive, ROLE, storedChannel, TEXT, VOICE } from "./support/session.ts";
 
 beforeEach(logIn);
@@ -45,7 +47,7 @@ test("groups and voice channels have an icon in place of a letter or #", () => {
 
 test("each section of the community settings has its own icon", () => {
   becomeOwner();
-  expect(new Set(settingsSections(GUILD).map((section) => section.icon)).size).toBe(Object.keys(GUILD_PAGE_TEXTS).length);
+  expect(new Set(settingsSections(GUILD).map((section) => section.icon)).size).toBe(Object.keys(settings.communityTabs).length);
 });
 
 test.each([
@@ -59,9 +61,9 @@ test.each([
   ["onboarding", "onboarding"],
   ["sharing", "discovery"],
   ["(.*", undefined],
-])("searching the settings for %s leads to %s", (query, tab) => {
+])("searching the settings for %s leads to %s", async (query, tab) => {
   becomeOwner();
-  expect(searchPages(pages(), query, GUILD_PAGE_TEXTS)[0]?.tab).toBe(tab);
+  expect(searchPages(pages(), query, "guild", await loadSettingsIndex())[0]?.tab).toBe(tab);
 });
 
 test("Enter gives the best match access to a private channel, and doesn't submit the dialog", () => {
@@ -85,4 +87,15 @@ test("Enter gives the best match access to a private channel, and doesn't submit
   });
   fireEvent.input(search, { target: { value: "ann" } });
   expect(screen.getByRole("checkbox")).toMatchObject({ checked: true, disabled: true });
+});
+
+test("an emoji's deleted role is listed, so that it can be removed", () => {
+  render(() => <EmojiRoles guildId={GUILD} emoji={{ id: "70", name: "kiln", roles: ["71"] }} />);
+  fireEvent.click(screen.getByRole("button", { name: "Who can use kiln" }));
+  expect(screen.getByLabelText<HTMLInputElement>(/Deleted role/).checked).toBe(true);
+});
+
+test("only a user whose status the server reports is shown as offline", () => {
+  const statuses = [bob.id, "99"].map((id) => render(() => <Face id={id} status />).container.querySelector("[data-status]"));
+  expect(statuses.map((sign) => sign?.getAttribute("data-status"))).toEqual(["offline", undefined]);
 });

@@ -27,7 +27,7 @@ test("a phone's message menu is short and grouped, and loses no action", () => {
   becomeOwner();
   const top = shorten(menu(), true);
   const rows = top.filter(({ tile }) => !tile).map(({ text, apart }) => (apart ? `| ${text}` : text));
-  expect(rows).toEqual(["Reply", "Forward", "| Copy text", "| View reactions", "More", "| Delete"]);
+  expect(rows).toEqual(["Reply", "Forward", "Select", "| Copy text", "| View reactions", "More", "| Delete"]);
   expect(top.flatMap((item) => item.items ?? item)).toHaveLength(menu().filter(({ hidden }) => !hidden).length);
 });
 

@@ -50,7 +50,7 @@ test("offline, missing members and saved messages have no placeholder", async ()
   connectionIs("waiting");
   render(() => [<MemberRow item={undefined} />, <Saved />]);
   expect((await screen.findByRole("alert")).textContent).toContain("Can't reach the server");
-  expect(document.body.textContent).toContain("Loads when you reconnect");
+  expect(document.body.textContent).toContain("This will load when you reconnect.");
   connectionIs("ready");
-  expect(document.body.textContent).not.toContain("Loads when you reconnect");
+  expect(document.body.textContent).not.toContain("This will load when you reconnect.");
 });

@@ -1,12 +1,12 @@
 // @vitest-environment happy-dom
-// On a phone, unsent work survives leaving a conversation, and the DM list shows what is in each.
+// On a phone, unsent work survives leaving a conversation, and the home list shows what is in each.
 import { cleanup, fireEvent, render, renderHook, screen } from "@solidjs/testing-library";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { RelationshipType } from "../src/core/api/types.ts";
 import { lostChannel } from "../src/parts/guilds/channels/lostChannel.ts";
 import { Composer } from "../src/parts/messages/composer/Composer.tsx";
 import Recorder from "../src/parts/messages/composer/Recorder.tsx";
-import { DmPreview } from "../src/parts/messages/dms/DmPreview.tsx";
+import { LastLine } from "../src/parts/home/LastLine.tsx";
 import { SearchBox } from "../src/parts/messages/search/SearchBox.tsx";
 import { attention } from "../src/parts/messages/timeline/attention.ts";
 import { draftOf } from "../src/parts/shell/drafts.ts";
@@ -19,10 +19,12 @@ import { draft, leave, outbox } from "../src/store/messages/outbox.ts";
 import { replyingTo, setReplyingTo } from "../src/store/messages/targets.ts";
 import { uploads } from "../src/store/messages/uploads.ts";
 import { hasVoiceDrafts } from "../src/store/messages/voiceDrafts.ts";
-import { panel, setPane, setPanel, setPlace } from "../src/store/shell/place.ts";
+import { draggedPane, panel, setDraggedPane, setHomeTab, setPane, setPanel, setPlace } from "../src/store/shell/place.ts";
 import { connectionIs } from "../src/store/users/session.ts";
 import { ownIs } from "../src/store/voice/voice.ts";
 import { navigate } from "../src/ui/router.ts";
+import styles from "../src/views/shell/Shell.module.css";
+import { enableSwipes } from "../src/views/shell/swipes.ts";
 import { settle } from "./support/history.ts";
 import { ann, bob, FORUM, GROUP, GUILD, logIn, M1, M2, message, receive, storedChannel, TEXT } from "./support/session.ts";
 
@@ -40,23 +42,13 @@ vi.mock("../src/actions/messages/media/recording.ts", () => ({
 }));
 
 const server = vi.fn<(url: string, init: { body?: string }) => Promise<Response>>();
-let scrollIntoView: () => void;
 const tap = (name: string) => fireEvent.click(screen.getByRole("button", { name }));
 const type = (field: HTMLElement, value: string) => fireEvent.input(field, { target: { value } });
 const inGroup = (id: string, more = {}) => message(id, { channel_id: GROUP, guild_id: undefined, ...more });
-const showPreview = () => render(() => <DmPreview channel={storedChannel(GROUP)} />).container.firstElementChild;
-
-class Observer {
-  constructor(report: (entries: object[]) => void) {
-    scrollIntoView = () => report([{ isIntersecting: true }]);
-  }
-  observe = vi.fn<() => void>();
-  disconnect = vi.fn<() => void>();
-}
+const showPreview = () => render(() => <LastLine channel={storedChannel(GROUP)} />).container.firstElementChild;
 
 beforeEach(() => {
   vi.stubGlobal("fetch", server.mockReset().mockReturnValue(new Promise(() => {})));
-  vi.stubGlobal("IntersectionObserver", Observer);
   vi.spyOn(URL, "createObjectURL").mockReturnValue("blob:recording");
   endRecording.mockReset().mockResolvedValue({ file: new File([], "voice.webm"), seconds: 3, waveform: "" });
   logIn();
@@ -70,28 +62,25 @@ afterEach(async () => {
 });
 
 test.each<[string, object, (() => void)?]>([
-  ["bob: it was ▒▒▒", { content: "**it** was ||me||\nsorry" }],
+  ["bob: it was , sorry", { content: "**it** was ||me||, sorry" }],
   ["You: hello", { author: ann }],
   ["Draft: ask @bob", {}, () => draft(GROUP, `ask <@${bob.id}>`)],
   ["Blocked message", {}, () => receive("RELATIONSHIP_ADD", { id: bob.id, type: RelationshipType.BLOCKED })],
-])("the DM list shows “%s”", (expected, fields, change) => {
+])("the home list shows “%s”", (expected, fields, change) => {
   const line = showPreview();
   receive("MESSAGE_CREATE", inGroup(M1, fields));
   change?.();
   expect(line?.textContent).toBe(expected);
 });
 
-test("a preview loads once it is in view, and omits a message that is deleted meanwhile", async () => {
+test("a preview omits a message that is deleted meanwhile", async () => {
   setLastMessage(GROUP, M2);
   server.mockImplementationOnce(() => {
     receive("MESSAGE_DELETE", inGroup(M2));
-    return Promise.resolve(Response.json([inGroup(M2, { content: "oops" })]));
+    return Promise.resolve(Response.json([{ channel_id: GROUP, message: inGroup(M2, { content: "oops" }) }]));
   });
-  server.mockResolvedValueOnce(Response.json([inGroup(M1)]));
+  server.mockResolvedValueOnce(Response.json([{ channel_id: GROUP, message: inGroup(M1) }]));
   const line = showPreview();
-  await settle();
-  expect(server).not.toHaveBeenCalled();
-  scrollIntoView();
   await vi.waitFor(() => expect(line?.textContent).toBe("bob: hello"), 30_000);
 });
 
@@ -211,6 +200,32 @@ test.each([
   receive("CHANNEL_DELETE", { id: TEXT, guild_id: GUILD });
   expect(panel()).toBe(expected);
   setPanel("none");
+  setPlace({ guild: null, channel: null, message: null });
+});
+
+test.each([
+  ["dms", "@me", null, undefined],
+  ["dms", "@me", GROUP, undefined],
+  ["communities", GUILD, null, undefined],
+  ["communities", GUILD, TEXT, "nav"],
+] as const)("a swipe to the left on the tab %s above %s/%s drags %s", (tab, guild, channel, dragged) => {
+  navigate("/channels/@me");
+  setPlace({ guild, channel, message: null });
+  setHomeTab(tab);
+  setPane("nav");
+  const { container } = render(() => <div class={styles.nav} />);
+  const list = Object.assign(container.firstElementChild ?? container, { getAnimations: () => [] });
+  const touch = (name: string, clientX: number) =>
+    list.dispatchEvent(
+      Object.assign(new Event(name, { bubbles: true, cancelable: true }), { touches: [{ clientX, clientY: 0 }] }),
+    );
+  enableSwipes(container);
+  touch("touchstart", 300);
+  touch("touchmove", 100);
+  expect(draggedPane()).toBe(dragged);
+  touch("touchcancel", 100);
+  setDraggedPane(undefined);
+  setPane("none");
   setPlace({ guild: null, channel: null, message: null });
 });
 

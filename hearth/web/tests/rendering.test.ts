@@ -18,7 +18,7 @@ const FROZEN_TIME = /\b(?:stamp|stampWithin|sinceWhen|ago)\(.*, Date\.now\(\)\)/
 const LITERAL: Record<string, string> = {
   "parts/shell/Confirm.tsx": "the client's own question",
   "parts/voice/room/Stage.tsx": "a stage's title",
-  "parts/messages/media/Viewer.tsx": "alt text",
+  "parts/messages/viewer/Viewer.tsx": "alt text",
   "parts/bots/commands/CommandForm.tsx": "a command's description",
   "parts/bots/commands/Commands.tsx": "a command's description",
   "parts/bots/components/Fields.tsx": "an option's description",

@@ -253,3 +253,15 @@ test("a late response doesn't fill a search that was reset", async () => {
   await find({ text: "kiln" });
   expect(search.messages).toEqual([]);
 });
+
+test.each([
+  [{ total_results: 1 }, /there are results in your other/],
+  [{ total_results: 0, unavailable_ids: [GROUP] }, "Nothing here matches."],
+  [{ total_results: 0 }, /^No results/],
+])("a search that finds nothing here, and %j elsewhere, says so", async (elsewhere, expected) => {
+  respond({ total_results: 0, messages: [] });
+  respond({ messages: [], ...elsewhere });
+  await searchFrom(TEXT);
+  expect(screen.queryByText(expected)).not.toBeNull();
+  expect(lastQuery().guild_id).toBeUndefined();
+});

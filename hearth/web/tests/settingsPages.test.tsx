@@ -13,7 +13,7 @@ afterEach(cleanup);
 
 const BASE = `/settings/guild/${GUILD}`;
 const EVERYONE = "overview roles emoji stickers soundboard";
-const MANAGERS = "members invites rules onboarding welcome automod raids undo bots discovery template widget";
+const MANAGERS = "members invites rules onboarding welcome automod raids undo automations bots discovery template widget";
 const ADMINISTRATORS = `${MANAGERS} requests reports bans appeals audit webhooks retention`;
 
 const pages = () => guildPages(GUILD).flatMap(([, list]) => list);
@@ -24,10 +24,10 @@ function grant(permission: Permission): void {
   receive("GUILD_ROLE_UPDATE", { guild_id: GUILD, role: { ...role(GUILD, "@everyone"), permissions: String(P[permission]) } });
 }
 
-test("an owner finds all 28 sections on at most 18 pages", () => {
+test("an owner finds all 29 sections on at most 18 pages", () => {
   receive("GUILD_UPDATE", guild(GUILD, { owner_id: ann.id, features: ["IMPORTED"] }));
   expect(paths()).toEqual(pathsOf(`${ADMINISTRATORS} imported bridge export transfer`));
-  expect(settingsSections(GUILD)).toHaveLength(28);
+  expect(settingsSections(GUILD)).toHaveLength(29);
   expect(pages().length).toBeLessThanOrEqual(18);
   expect(pageOf(guildPages(GUILD), "widget")?.name).toBe("Sharing");
 });

@@ -22,6 +22,8 @@ afterAll(() => {
 });
 vi.resetModules();
 if (typeof document !== "undefined") {
+  // happy-dom has no popovers.
+  HTMLElement.prototype.showPopover = () => {};
   document.body.replaceChildren();
   getSelection()?.removeAllRanges();
   history.replaceState(null, "", "/");

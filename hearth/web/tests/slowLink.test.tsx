@@ -25,6 +25,7 @@ beforeEach(() => {
 afterEach(async () => {
   cleanup();
   leave();
+  localStorage.clear();
   await refuse(...started.keys());
   vi.useRealTimers();
   vi.restoreAllMocks();

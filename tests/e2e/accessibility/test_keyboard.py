@@ -184,8 +184,8 @@ async def test_typing_continues_in_every_kind_of_conversation(
     await expect(composer).to_be_focused()
     # These wait for a response, which comes only after the typing.
     requests = {
-        "plans": "threads/active",
-        "raku": f"{ids['ideas']}/threads/search*",
+        "plans": "messages/search?content=plans*",
+        "raku": "messages/search?content=raku*",
         "ann": "users/@me/channels",
         "lounge": "calls-*.js",
     }

@@ -19,6 +19,9 @@ from tests.support.harness import PASSWORD, Client, Server
 from tests.support.samples.images import animation, data_uri
 from tests.support.variants import variants
 
+GENERAL = re.compile("^general(, draft)?$")
+"""The link to the channel, in which another test may have left a draft."""
+
 WIDTHS = {"wide": (1440, "dark"), "middle": (1024, "light"), "narrow": (390, "light")}
 
 
@@ -164,6 +167,7 @@ BAD_LAYOUT = """
 <h1 style="width: 60px; overflow: hidden; white-space: nowrap">announcements</h1>
 <button>Mute</button><button style="margin-left: -20px">Leave</button>
 <nav aria-label="Channels" style="height: 80px; overflow: auto"><p style="height: 99em"></p></nav>
+<span style="display: block; width: 1ch; overflow-wrap: anywhere">99+</span>
 <textarea data-composer style="width: 30%"></textarea>
 <hr style="width: 200vw">
 """
@@ -178,6 +182,7 @@ async def test_the_crawl_finds_each_fault_of_a_layout(visit: Visit) -> None:
     assert faults == [
         '"Mute" overlaps "Leave"',
         '"announcements" is cut to N letters',
+        '"N+" is broken over lines',
         '"Channels" has N% of the height',
         "typed text has N% of the width",
         "the page is wider than the window",
@@ -239,7 +244,7 @@ async def test_dialogs_of_a_community_are_accessible(visit: Visit) -> None:
     await _people(eye, page)
     if visit.narrow:
         await page.get_by_role("button", name="Channels and communities").click()
-        await expect(page.get_by_role("link", name="general", exact=True)).to_be_visible()
+        await expect(page.get_by_role("link", name=GENERAL)).to_be_visible()
         await eye.look(page, "navigation")
     menu = page.get_by_role("banner").get_by_role("button", name="Den")
     if await menu.count() == 0:
@@ -264,7 +269,7 @@ async def test_conversations_and_own_settings_are_accessible(visit: Visit) -> No
     page, eye = await visit.open("/channels/@me"), visit.eye
     await expect(page.get_by_text("No friends yet")).to_be_visible()
     await eye.look(page, "friends")
-    for tab, button in (("DMs", "New message"), ("Communities", "Add a community")):
+    for tab, button in (("Home", "New message"), ("Communities", "Add a community")):
         if visit.narrow:
             await open_tab(page, tab)
             await eye.look(page, tab)
@@ -375,7 +380,7 @@ async def _people(eye: Inspector, page: Page) -> None:
 
 async def _channel(eye: Inspector, page: Page, *, narrow: bool) -> None:
     """Check the settings and permissions of a channel."""
-    await page.get_by_role("link", name="general", exact=True).click(button="right")
+    await page.get_by_role("link", name=GENERAL).click(button="right")
     await page.get_by_role("menuitem", name="Edit channel").click()
     dialog = page.get_by_role("dialog", name="#general")
 
@@ -419,7 +424,7 @@ async def _catch_up(eye: Inspector, page: Page, *, narrow: bool) -> None:
     if narrow:
         await open_tab(page, "Inbox")
     else:
-        await page.get_by_role("button", name="Inbox", exact=True).click()
+        await page.get_by_role("button", name="Inbox").click()
     inbox = page.get_by_role("complementary", name="Inbox")
     await inbox.get_by_role("radio", name="Mentions").check()
     await eye.look(page, "Mentions")
@@ -490,7 +495,7 @@ async def test_every_layout_shows_all_panes(server: Server, browser: Browser, si
         await expect(rail).to_be_hidden()
         await open_tab(page, "Communities")
     await rail.get_by_role("link", name="Den").click()
-    channel = page.get_by_role("link", name="general", exact=True)
+    channel = page.get_by_role("link", name=GENERAL)
     await expect(channel).to_have_attribute("aria-current", "page")
     if width <= 768:
         await channel.click()

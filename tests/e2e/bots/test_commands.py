@@ -97,6 +97,7 @@ async def limit(ann: WebUser, guild: str, inspector: Inspector) -> None:
     # The changes outlive the page.
     await page.get_by_role("link", name="Bans").click()
     await page.get_by_role("link", name="Integrations").click()
+    await page.get_by_role("link", name="Bots", exact=True).click()
     await expect(page.get_by_text("Only bob and administrators can use /purge.")).to_be_visible()
     await expect(page.get_by_role("button", name="Save permissions")).to_be_in_viewport()
     await inspector.look(page, "limits")

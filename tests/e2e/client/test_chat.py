@@ -220,6 +220,8 @@ async def test_unread_mentions_are_equal_on_two_devices(
     await other.expect_messages(["@ann look"])
     await inbox.get_by_role("button", name="Done").click()
     await expect(inbox.get_by_text("No recent mentions.")).to_be_visible()
+    await inbox.get_by_role("button", name="Close").click()
+    await expect(other.page.locator("[data-composer]")).to_be_focused()
     # A reload shows the same.
     await other.page.reload()
     await other.connected()
@@ -253,7 +255,7 @@ async def test_members_change_the_name_and_image_of_a_group(
     await dialog.get_by_label("Name").fill("The den")
     await page.keyboard.press("Enter")
     await expect(dialog).to_have_count(0)
-    listed = other.get_by_role("navigation", name="Direct messages")
+    listed = other.get_by_role("navigation", name="Home")
     line = listed.get_by_role("link", name="The den")
     icon = re.compile(rf"^/cdn/channel-icons/{group}/\w+\.webp")
     await expect(line.locator("img")).to_have_attribute("src", icon)
@@ -261,8 +263,12 @@ async def test_members_change_the_name_and_image_of_a_group(
     for place in await other.get_by_role("main").locator("header img").all():
         await expect(place).to_have_attribute("src", icon)
     await expect(other.get_by_role("main").locator("header img")).to_have_count(2)
-    await expect(other.get_by_text("ann changed the group icon.")).to_be_visible()
-    await expect(other.get_by_text("ann renamed the group to “The den”.")).to_be_visible()
+    await expect(
+        other.get_by_role("main").get_by_text("ann changed the group icon.")
+    ).to_be_visible()
+    await expect(
+        other.get_by_role("main").get_by_text("ann renamed the group to “The den”.")
+    ).to_be_visible()
     # Bob removes the image, and leaves.
     await other.get_by_role("button", name="Group settings").click()
     await other.get_by_role("button", name="Remove").click()
@@ -271,7 +277,7 @@ async def test_members_change_the_name_and_image_of_a_group(
     await expect(other.get_by_role("heading", name="Leave The den?")).to_be_visible()
     await other.get_by_role("button", name="Leave group").click()
     await expect(listed.get_by_role("link", name="The den")).to_have_count(0)
-    await expect(page.get_by_text("bob left.")).to_be_visible()
+    await expect(page.get_by_role("main").get_by_text("bob left.")).to_be_visible()
     assert readers[0].faults == readers[1].faults == []
 
 

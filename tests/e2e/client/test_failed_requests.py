@@ -24,15 +24,16 @@ async def test_one_failed_request_costs_one_part_of_the_page(
         await there.post(f"/channels/{created['id']}/messages", {"content": f"hello {number}"})
     ann = await WebUser.open(browser, server, "ann")
     page = ann.page
-    # The newest channel comes first.
-    await page.route(f"**/channels/{created['id']}/messages/count*", _lose)
+    await page.route("**/messages/previews", _lose)
     await page.get_by_role("button", name="Inbox").click()
     inbox = page.get_by_role("complementary", name="Inbox")
     await inbox.get_by_role("radio", name="Unread").click()
     cards = inbox.get_by_role("article")
-    await expect(cards.first).to_contain_text("Can't reach the server.")
-    await expect(cards.nth(1)).to_contain_text("hello 10")
-    # Previews load as they come into view, and the list keeps the focus and its position.
+    # The newest channel comes first. Rows without their previews work, and show no error.
+    await expect(cards.first).to_contain_text("room-11")
+    await expect(inbox.get_by_role("alert")).to_have_count(0)
+    await page.unroute("**/messages/previews")
+    # The list keeps the focus and its position while the previews arrive.
     await cards.first.get_by_role("link").focus()
     for number in range(10, -1, -1):
         await page.keyboard.press("ArrowDown")

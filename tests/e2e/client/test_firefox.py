@@ -344,11 +344,10 @@ async def test_lost_video_packets_are_sent_again(firefox: Firefox, blank: str) -
             sent again.
             """
             frames = seen["framesReceived"] - before["framesReceived"]
-            return two.down.lost > 12 and frames > 0.8 * (sent - at)
+            return min(one.up.lost, two.down.lost) > 12 and frames > 0.8 * (sent - at)
 
         seen, _ = await until(whole)
         assert seen["nackCount"] > before["nackCount"]
-        assert one.up.lost > 12
         assert one.peer.webrtc is not None
         media = [source for source in one.peer.webrtc.sources.values() if not source.is_rtx]
         one.up.loss = two.down.loss = 0.0

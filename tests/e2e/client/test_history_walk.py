@@ -43,7 +43,7 @@ WAYS = {
     "inbox": "header [aria-label=Inbox]",
     "mention": "aside[aria-label=Inbox] article a",
     "settings page": "nav[aria-label=Settings] a:is([href$=keys], [href$=appearance])",
-    "close panel": "aside > header > [aria-label=Close]",
+    "close panel": "aside > header > :is([aria-label=Close], [aria-label=Back])",
     "close settings": "[aria-label='Close settings']",
 }
 RARE = {"post", "parent", "search", "search result", "mention", "close settings"}

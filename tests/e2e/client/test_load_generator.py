@@ -17,7 +17,9 @@ from tests.support.e2e.browser import TIMEOUT_MS, visitor
 from tests.support.harness import Client, Server
 
 VOLATILE_FIELDS = {
+    "last_channel_id",
     "last_read_id",
+    "written_after_id",
     "token",
     "nonce",
     "session_id",
@@ -74,8 +76,9 @@ class Transcript(Counter):
             own = sorted(name.lower() for name in headers if re.match("(?i)x-|auth", name))
             target = re.sub(r"(?<=messages/)\d+|(?<==)\d{15,}", "*", unquote(target))
             key = f"{method} {target} {own} {normalize(body)}"
-            # The number of attempts to connect depends on how long the server is away.
-            self[key] = 1 if target.startswith("/gateway") else self[key] + 1
+            # The numbers of connection attempts and of saved channels depend on the timing.
+            is_timed = target.startswith("/gateway") or "last_channel_id" in key
+            self[key] = 1 if is_timed else self[key] + 1
 
     def command(self, text):
         op = json.loads(text)["op"]
@@ -180,6 +183,7 @@ async def compare(browser, server, population, monkeypatch):
             await step("small community", switch(small, small.channels[0]))
             await step("cached channel", switch(large, second))
             await step("idle", page.evaluate("setHidden(true)"), generator.go_idle())
+            await wait_for(lambda: generator._saved_channel == second, "the saved channel")
             await step("back", page.evaluate("setHidden(false)"), generator.come_back())
             await step("resume", page.evaluate("socket.close(4000)"), generator.reconnect())
             await step("reload", page.reload(), generator.load(second))

@@ -45,8 +45,8 @@ async def test_members_read_and_mute_what_they_choose(
 
     # So has a direct message.
     rail = page.get_by_role("navigation", name="Communities")
-    await rail.get_by_role("link", name="Direct messages").click()
-    talk = page.get_by_role("navigation", name="Direct messages").get_by_role("link", name="ann")
+    await rail.get_by_role("link", name="Home").click()
+    talk = page.get_by_role("navigation", name="Home").get_by_role("link", name="ann")
     await expect(talk).to_contain_text("1 new")
     await talk.click(button="right")
     await choose.filter(has_text="Mark as read").click()
@@ -76,7 +76,7 @@ async def mute_for_an_hour(reader: WebUser, author: Client) -> None:
     await expect(page.get_by_role("menuitem", name="Unmute (muted until")).to_be_visible()
     await page.keyboard.press("Escape")
     rail = page.get_by_role("navigation", name="Communities")
-    await rail.get_by_role("link", name="Direct messages").click()
+    await rail.get_by_role("link", name="Home").click()
 
     _, channel = await guild_and_channel(author)
     await author.post(f"/channels/{channel}/messages", {"content": "unheard"})

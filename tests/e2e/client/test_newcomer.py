@@ -17,7 +17,7 @@ from playwright.async_api import Browser, FilePayload, Response, expect
 
 from hearth.core.operations import DEFAULT_RATE
 from tests.support.e2e.browser import CHROMIUM_ARGS, SKIP_CONSENT_ARGS, WebUser, visitor
-from tests.support.e2e.calls import WAIT_S
+from tests.support.e2e.calls import KEEP_TONES, WAIT_S
 from tests.support.e2e.messages import button
 from tests.support.e2e.offline import READY
 from tests.support.e2e.phone import PHONE, open_tab
@@ -61,6 +61,7 @@ async def device(
     options["reduced_motion"] = "no-preference"
     async with browser_with_ca(browser, pebble.root, home, args, without=["--mute-audio"]) as own:
         user = await visitor(own, service_workers="allow", permissions=["microphone"], **options)
+        await user.page.add_init_script(KEEP_TONES)
 
         def note_failure(response: Response) -> None:
             if response.status >= 400:

@@ -207,7 +207,8 @@ async def test_the_last_channels_and_their_images_are_readable_without_a_server(
     # A list that needs the server is loaded once the server is back.
     await page.get_by_role("button", name="Inbox").click()
     inbox = page.get_by_role("complementary", name="Inbox")
-    await expect(inbox).to_contain_text("Can't reach the server")
+    await expect(inbox).to_contain_text("This will load when you reconnect.")
+    await expect(page.get_by_text("Can't reach the server")).to_have_count(1)  # In the banner.
     await reader.expect_messages(["welcome", "a secret"])
     await asyncio.to_thread(server.start)
     await reader.connected()

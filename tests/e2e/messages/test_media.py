@@ -1,12 +1,14 @@
 """Photos, videos and text files in the browser: previews, cropping, and failures."""
 
 import re
+from base64 import b64decode
 from collections.abc import Callable
 from io import BytesIO
 from typing import Any
 
 import av
 import pytest
+from PIL import Image, ImageOps
 from playwright.async_api import Browser, Page, Route, expect
 
 from tests.demo.media import video
@@ -32,6 +34,13 @@ PHONE: dict[str, Any] = {
     "is_mobile": True,
     "device_scale_factor": 3,
 }
+AS_DATA_URL = """async (image) => {
+  await image.decode();
+  const size = { width: image.naturalWidth, height: image.naturalHeight };
+  const canvas = Object.assign(document.createElement("canvas"), size);
+  canvas.getContext("2d").drawImage(image, 0, 0);
+  return canvas.toDataURL();
+}"""
 
 
 def hevc_with_sound() -> bytes:
@@ -227,3 +236,20 @@ async def test_uploads_and_previews_survive_a_proxy(server: Server, browser: Bro
     await retry.click()
     await page.get_by_role("link", name="Open a.heic").click()
     await expect(page.get_by_role("dialog").locator("img")).to_have_js_property("naturalWidth", 128)
+
+
+async def test_a_rotated_webp_is_upright_in_the_composer(server: Server, browser: Browser) -> None:
+    ann = await WebUser.open(browser, server, "ann")
+    await ann.go("Den")
+    originals = [encode(quadrants(200, 120), "WEBP", exif=camera_exif(n)) for n in range(1, 9)]
+    files: Any = [
+        {"name": f"{number}.webp", "mimeType": "image/webp", "buffer": data}
+        for number, data in enumerate(originals)
+    ]
+    await ann.page.get_by_label("Files to attach").set_input_files(files)
+    previews = ann.page.locator("li[data-state] img")
+    await expect(previews).to_have_count(len(originals))
+    for preview, original in zip(await previews.all(), originals, strict=True):
+        shown = decode_image(b64decode((await preview.evaluate(AS_DATA_URL)).partition(",")[2]))
+        upright = ImageOps.exif_transpose(Image.open(BytesIO(original)))
+        assert (shown.size, corner_colors(shown)) == (upright.size, corner_colors(upright))

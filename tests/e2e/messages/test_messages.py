@@ -88,11 +88,11 @@ async def test_files_and_images(server: Server, browser: Browser, clients: Clien
         link = page.get_by_role("link", name=f"Download {name}")
         await expect(link).to_have_attribute("download", name)
     await expect(page.locator("video, audio")).to_have_count(0)
-    # Three images stand beside each other.
+    # The first of three images has a row of its own.
     grid = page.get_by_role("link", name="Open kiln")
     await expect(grid).to_have_count(3)
     tops = [(await item.bounding_box() or {})["y"] for item in await grid.all()]
-    assert max(tops) - min(tops) < 1
+    assert tops[0] < tops[1] == tops[2]
     address = page.url
     await grid.nth(1).click()
     viewer = page.get_by_role("dialog", name="Images")
@@ -106,9 +106,9 @@ async def test_files_and_images(server: Server, browser: Browser, clients: Clien
     await expect(viewer.get_by_role("button", name="Next image")).to_have_count(0)
     await keys.press("ArrowLeft")
     width = "image => image.getBoundingClientRect().width"
-    before = await viewer.locator("img").evaluate(width)
+    before = await viewer.get_by_alt_text("kiln2.png").evaluate(width)
     await keys.press("+")
-    assert await viewer.locator("img").evaluate(width) > before * 1.5
+    assert await viewer.get_by_alt_text("kiln2.png").evaluate(width) > before * 1.5
     await keys.press("-")
     await expect(viewer.get_by_role("link", name="Save image")).to_have_attribute(
         "download", "kiln2.png"

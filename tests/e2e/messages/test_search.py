@@ -103,8 +103,8 @@ async def test_messages_are_found_by_keyboard(
     await expect(page.get_by_role("button", name="Search", exact=True)).to_be_focused()
     # The search box opens pages, and leads from there to messages and their filters.
     await keys.press("Control+k")
-    await keys.type("settings\n")
-    await expect(page.get_by_role("button", name="Close settings")).to_be_visible()
+    await keys.type("developer mode\n")
+    await expect(page.locator("[data-found]:focus")).to_contain_text("Developer mode")
     await keys.press("Control+k")
     await keys.type("from:bob kiln\n")
     await expect(cards).to_contain_text(["want a glaze"])

@@ -92,6 +92,41 @@ async def test_one_key_goes_through_the_unread_channels(
     assert ann.faults == []
 
 
+async def test_a_reply_from_the_backlog_and_escape_lose_nothing(
+    server: Server, browser: Browser, clients: Callable[[str], Client]
+) -> None:
+    api = clients("ann")
+    me = (await api.get("/users/@me")).body["id"]
+    texts = ["first question", "filler\n" * 60, f"<@{me}> second question", "filler\n" * 60]
+    guild, found = await _channels(api, clients("bob"), ["kiln"], texts)
+    ((channel, (first, *_)),) = found.items()
+    ann = await WebUser.open(browser, server, "ann", path=f"/channels/{guild}/{channel}/{first}")
+    page = ann.page
+    badge = page.get_by_role("button", name="Inbox, 1 new item")
+
+    async def count_mentions() -> int:
+        return (await api.get(f"/channels/{channel}/unread-state")).body["mention_count"]
+
+    await expect(page.get_by_text("first question")).to_be_in_viewport()
+    await ann.say("yes")
+    await expect(page.locator("[data-message-id]").last).to_contain_text("yes")
+    await expect(page.locator("[data-message-id]").last).to_be_in_viewport()
+    assert await count_mentions() == 1
+    await expect(badge).to_be_visible()
+    await page.keyboard.press("Escape")
+    await expect(page.get_by_text("#kiln is marked as read.")).to_be_visible()
+    await expect(badge).to_have_count(0)
+    await page.get_by_role("button", name="Undo").click()
+    await expect(page.get_by_role("button", name="Undo")).to_have_count(0)
+    await expect(badge).to_be_visible()
+    # Escape has left the view at the end, below the backlog.
+    async with page.expect_response(f"**/{channel}/unread-state"):
+        await ann.say("later")
+    await expect(badge).to_be_visible()
+    assert await count_mentions() == 1
+    assert ann.faults == []
+
+
 async def test_catching_up_in_one_pass(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
@@ -118,14 +153,14 @@ async def test_catching_up_in_one_pass(
     await keys.press("+")
     await dialog.locator("[data-tile]").first.click()
     await expect(dialog.locator("article [aria-pressed=true]")).to_be_visible()
-    await finger.sideways(500, 300, 200)
+    await finger.sideways(700, 300, -200)
     await expect(dialog).to_contain_text("#clay is marked as read.")
     await keys.press("Control+z")
     await expect(dialog).to_contain_text("2 left")
     await keys.type("so, done")
     await keys.press("ArrowLeft")
     await expect(box).to_have_value("so, done")
-    await finger.sideways(700, 300, -200)
+    await finger.sideways(500, 300, 200)
     await expect(dialog).to_contain_text("#clay stays unread. Your draft is saved.")
     await dialog.get_by_role("button", name="Undo").click()
     await dialog.get_by_role("button", name="Send", exact=True).click()

@@ -9,7 +9,7 @@ from playwright.async_api import Browser, Locator, Page, expect
 from tests.demo import media
 from tests.support.e2e.accessibility import Inspector
 from tests.support.e2e.browser import WebUser, navigate, wait_for_history
-from tests.support.e2e.messages import DEVELOPER_MODE, button, guild_and_channel, post_files
+from tests.support.e2e.messages import DEVELOPER_MODE, button, guild_and_channel
 from tests.support.e2e.phone import IPHONE, KEYBOARD, PHONE, SMALL, TEXT_SHARE, Finger, open_tab
 from tests.support.harness import Client, Server, poll_until
 
@@ -237,14 +237,11 @@ async def test_a_long_press_below_the_name_or_on_a_photo_opens_the_message_menu(
     await _expect_room_for_text(page.get_by_role("form").locator("textarea"))
 
 
-async def test_drawers_messages_and_photos_follow_the_finger(
+async def test_drawers_and_messages_follow_the_finger(
     server: Server, browser: Browser, clients: Clients
 ) -> None:
     bob = clients("bob")
     _, channel = await guild_and_channel(bob)
-    await post_files(
-        bob, channel, {"lake.png": (media.encode(media.landscape(200, 100)), "image/png")}
-    )
     await bob.post(f"/channels/{channel}/messages", {"content": "quack"})
     phone: Any = {**PHONE, "reduced_motion": "no-preference"}
     ann = await WebUser.open(browser, server, "ann", **phone)
@@ -271,14 +268,6 @@ async def test_drawers_messages_and_photos_follow_the_finger(
     await wait_for_history(page)
     await page.go_forward()
     await expect(tree).to_be_hidden()
-
-    await page.locator("article a img").tap()
-    photo = page.get_by_role("dialog").get_by_role("img")
-    top = await _edge(photo, "top")
-    await finger.drag(photo, down=150)
-    assert await _edge(photo, "top") == top + 150
-    await finger.up()
-    await expect(photo).to_have_count(0)
 
     await finger.drag(text, right=-80)
     await finger.up()

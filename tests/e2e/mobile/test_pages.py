@@ -99,7 +99,7 @@ async def test_only_the_top_page_is_seen_and_each_way_back_returns(
     await bob.post(f"/channels/{general}/messages", {"content": f"<@{me}> are you coming?"})
     await expect(page).to_have_title("(1) #general · Hearth")
     assert await count_mentions() == 1
-    await button(page, "Close").tap()
+    await button(page.get_by_role("complementary"), "Back").tap()
     await poll_until(is_read)
     await arrow.tap()
     await expect(page.get_by_role("link", name="general", exact=True)).to_be_focused()

@@ -105,7 +105,8 @@ async def test_a_double_click_deletes_nothing(
     leave = page.get_by_role("dialog", name="Group settings").get_by_role("button", name="Leave")
     confirm = await ask_twice(page, leave, "Leave The den?", "Leave group")
     await confirm.click()
-    await expect(page.get_by_role("heading", name="Friends")).to_be_visible()
+    landing = "Home" if width == 390 else "Friends"
+    await expect(page.get_by_role("heading", name=landing)).to_be_visible()
     assert reader.faults == []
 
 
@@ -160,7 +161,7 @@ async def test_a_member_loses_a_categorys_channels_and_then_the_community(
     await expect(tree.get_by_role("link", name="lobby")).to_have_count(0)
 
     # A removed member is told so on pages outside the community too.
-    await bob.page.get_by_role("link", name="Direct messages").click()
+    await bob.page.get_by_role("link", name="Home").click()
     bob_id = (await clients("bob").get("/users/@me")).body["id"]
     await ann.delete(f"/guilds/{guild}/members/{bob_id}")
     await expect(bob.page.get_by_text("You were removed from Den.")).to_be_visible()

@@ -128,11 +128,12 @@ async def test_a_passkey_signs_up_and_a_code_brings_the_login_to_a_phone(
     await press(page, "I've saved it")
     await expect(page).to_have_url(re.compile(r"/channels/\d+"))
 
-    await navigate(page, "/settings/sessions")
-    await press(page, "Add a device")
-    await press(page, "Confirm with a passkey")
-    async with page.expect_response(re.compile("/auth/login-code$")) as created:
-        await press(page, "Show code")
+    await page.get_by_role("button", name=re.compile("dan.*Online")).click()
+    await page.get_by_role("menuitem", name="Add a device").click()
+    async with page.expect_response(
+        lambda response: response.url.endswith("/login-code") and response.request.method == "POST"
+    ) as created:
+        await press(page, "Confirm with a passkey")
     link = (await (await created.value).json())["url"]
     phone = (await visitor(browser, viewport={"width": 360, "height": 740})).page
     await phone.goto(link)
@@ -142,7 +143,6 @@ async def test_a_passkey_signs_up_and_a_code_brings_the_login_to_a_phone(
     number = await phone.get_by_text(re.compile(r"^\d{3}$")).inner_text()
     await phone.goto("about:blank")  # The phone discards the page while it waits.
     await page.get_by_label("Number on the new device").fill(number)
-    await press(page, "Log in device")
     await expect(page.get_by_role("listitem").get_by_role("button", name="Log out")).to_be_visible()
     await phone.goto(url)
     await expect(phone).to_have_url(re.compile("/channels/"))

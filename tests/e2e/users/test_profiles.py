@@ -118,7 +118,7 @@ async def test_activities_mutuals_and_the_rail(
     await rail.get_by_role("link", name="bob, 1").click()
     await ann.expect_messages(["psst"])
     await expect(rail.get_by_role("link", name="bob")).to_have_count(0)
-    dm = page.get_by_role("navigation", name="Direct messages").get_by_role("link", name="bob")
+    dm = page.get_by_role("navigation", name="Home").get_by_role("link", name="bob")
     await expect(dm).to_contain_text("Listening to Jazz")
     await gateway.send(3, {"status": "online", "activities": []})
     await expect(dm).not_to_contain_text("Jazz")

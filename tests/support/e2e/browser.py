@@ -151,7 +151,7 @@ class WebUser:
         """Someone who has logged in here before; `script` runs before the page's own.
 
         `host` is another name for the server's, and `url` the address of a proxy.
-        `path` is the first page, which is cheaper than to navigate there afterward.
+        `path` is the first page instead of Friends, which is cheaper than to navigate afterward.
         `service_workers="allow"` starts the service worker.
         Animations are off unless `reduced_motion="no-preference"`, because the CPU draws them.
         """
@@ -165,7 +165,7 @@ class WebUser:
         async with await instance.page.add_init_script(store_token_js(token)):
             # Every page in a call has a script, so calls keep their latency.
             await instance.page.add_init_script(script or LARGE_AUDIO_BUFFER_JS)
-            await instance.page.goto(url + path)
+            await instance.page.goto(url + (path or "/channels/@me"))
         if not path.startswith(("/settings", "/console")):  # These don't show the connection.
             await instance.connected()
         return instance

@@ -16,7 +16,11 @@ from tests.support.harness import Client, Server
 NEAR_HZ = 15.0
 WAIT_S = 30.0
 
+KEEP_TONES = """try { localStorage['hearth.voice.noise'] ??= '"browser"'; } catch {}"""
+"""Avoids strong noise suppression, which removes tones. Blank pages have no storage."""
+
 MEDIA = """hertz => {
+  KEEP_TONES
   // On a busy CPU, a slow ICE check would start the WebSocket fallback, which needs this class.
   const decoder = window.AudioDecoder;
   delete window.AudioDecoder;
@@ -109,7 +113,7 @@ MEDIA = """hertz => {
     }
     return found;
   };
-}"""
+}""".replace("KEEP_TONES", KEEP_TONES)
 """Replaces the microphone with a tone (0 Hz: permission denied), and measures received
 tones in Hz. Calls stay on WebRTC unless the test calls `allowFallback()`.
 """
@@ -172,6 +176,16 @@ class Speaker(WebUser):
         if "path" not in context:
             await created.go("Den")
         return created
+
+    @classmethod
+    async def give_tone(cls, user: WebUser, hertz: float) -> "Speaker":
+        """Give a tone to a user whose page is already open."""
+        # The client reads its settings once, as it loads.
+        await user.page.evaluate(KEEP_TONES)
+        await user.page.reload()
+        await user.connected()
+        await user.page.evaluate(MEDIA, hertz)
+        return cls(user.page)
 
     async def join(self, channel: str) -> None:
         """Click a voice channel, and wait until the connection works."""

@@ -88,6 +88,16 @@
     });
   }
 
+  function findBrokenCounts() {
+    const counts = findShown("span").filter((span) => /^\d+\+?$/.test(span.textContent.trim()) && !span.closest("article"));
+    const range = new Range();
+    return counts.flatMap((count) => {
+      range.selectNodeContents(count);
+      const lines = new Set([...range.getClientRects()].map((box) => box.top));
+      return lines.size > 1 && !count.children.length ? [`${describe(count)} is broken over lines`] : [];
+    });
+  }
+
   function findSqueezed() {
     const faults = [];
     const percent = (share) => `${Math.round(100 * share)}%`;
@@ -105,5 +115,5 @@
     return faults;
   }
 
-  return [...findOverlaps(), ...findCutTitles(), ...findSqueezed()];
+  return [...findOverlaps(), ...findCutTitles(), ...findBrokenCounts(), ...findSqueezed()];
 };

@@ -10,7 +10,7 @@ from pathlib import Path
 from playwright.async_api import Browser, Locator, Page, ViewportSize, expect
 
 from tests.support.e2e.browser import WebUser
-from tests.support.e2e.calls import MEDIA, Speaker
+from tests.support.e2e.calls import Speaker
 from tests.support.e2e.console import TASK_MS, prove
 from tests.support.e2e.setup_page import DOMAIN, browser_with_ca, expect_call_test, join, visit
 from tests.support.harness import wait_until
@@ -91,9 +91,9 @@ async def set_up(browser: Browser, link: str, look: Look) -> tuple[WebUser, str]
 
 async def call(owner: WebUser, friend: WebUser, look: Look) -> None:
     """Take step 4."""
-    low, high = Speaker(owner.page), Speaker(friend.page)
-    for speaker, hertz in (low, 440), (high, 880):
-        await speaker.page.evaluate(MEDIA, hertz)
+    low = await Speaker.give_tone(owner, 440)
+    high = await Speaker.give_tone(friend, 880)
+    for speaker in (low, high):
         await speaker.join(named("Living room"))
     await low.hears(880)
     await high.hears(440)

@@ -10,7 +10,7 @@ export const catchUp = texts("catchUp", {
   readToHere: "Mark read to here",
   undo: "Undo",
   keyHint: "Space scrolls down, then marks as read. Start typing to reply.",
-  swipeHint: "Swipe right to mark as read, or left to keep unread.",
+  swipeHint: "Swipe left to mark as read, or right to keep unread.",
   result: {
     read: "{name} is marked as read.",
     partial: "The rest of {name} stays unread.",

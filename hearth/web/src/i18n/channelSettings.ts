@@ -10,6 +10,7 @@ export const channelSettings = texts("channelSettings", {
   addAccess: "Add members or roles",
   searchByName: "Search by name",
   role: "Role",
+  deletedRole: "Deleted role",
   selected: "{count} selected",
   noMatches: "No matches.",
   remove: "Remove {name}",

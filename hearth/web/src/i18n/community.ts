@@ -18,7 +18,7 @@ export const community = texts("community", {
   defaults: {
     title: "For all members",
     channel: "Welcome channel",
-    channelHint: "Posts a welcome message when someone joins.",
+    channelHint: "Posts a welcome message when someone joins, unless you have a greeting in a channel under Automations.",
     none: "No welcome messages",
     hidden: "A channel you can't see",
     notifications: "Default notifications",

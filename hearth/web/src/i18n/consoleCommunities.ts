@@ -59,7 +59,7 @@ export const consoleCommunities = texts("consoleCommunities", {
   },
   delete: { action: "Delete community", title: "Delete {name}?", text: "All its channels, messages and files will be permanently deleted for everyone." },
   members: {
-    search: "Search by name prefix",
+    search: "Search by name",
     joined: "Joined",
     add: "Add a member",
     permissions: "Bot permissions (optional)",

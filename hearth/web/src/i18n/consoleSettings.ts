@@ -13,6 +13,7 @@ export const consoleSettings = texts("consoleSettings", {
   negative: "The number can't be negative.",
   noUploads: { title: "Turn off uploads?", text: "With this limit at 0, no one can send files. To allow more, enter a large number.", action: "Turn off uploads" },
   intro: "Changes apply immediately. Separate list items with commas.",
+  getGifKey: "Get a key from {provider}",
   gifProxy: "This server proxies searches and stores GIFs, which needs the provider's approval. Without approval, enter an API key instead of the proxy key (“gifs.client_key” in the config file).",
   parts: { identity: "Name, icon and legal links", general: "General", content: "Messages and emoji", files: "Files", bots: "Bots and limits", previews: "Link previews", gifs: "GIF search" },
   mail: {

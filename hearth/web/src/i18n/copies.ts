@@ -4,11 +4,18 @@ import { texts } from "./index.ts";
 export const copies = texts("copies", {
   forward: {
     title: "Forward message",
+    titleMany: { one: "Forward {count} message", other: "Forward {count} messages" },
+    progress: "Forwarding {done} of {total}…",
+    stopped: "Forwarding to {place} stopped after {done} of {total}.",
     intro: { one: "Choose up to {count} channel or conversation.", other: "Choose up to {count} channels or conversations." },
     comment: "Comment (optional)",
     action: "Forward",
     done: "Forwarded to {places}.",
     failed: "Couldn't forward to {place}. {reason}",
+    failedAt: "Couldn't forward message {number} of {total} (“{preview}”) to {place}. {reason}",
+    skip: "Skip this message",
+    notRepeated: "Messages that were already forwarded weren't sent again.",
+    deletedToo: "Forwarded copies lose their content too.",
     mark: "Forwarded",
     from: "{place} · {time}",
   },

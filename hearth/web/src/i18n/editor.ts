@@ -3,6 +3,8 @@ import { texts } from "./index.ts";
 
 export const editor = texts("editor", {
   insertEmoji: "Insert emoji",
+  showKeyboard: "Show keyboard",
+  format: { label: "Formatting", spoiler: "Spoiler", quote: "Quote", link: "Link" },
   add: "Upload or create",
   upload: "Upload a file",
   addPhoto: "Add a photo",
@@ -24,6 +26,10 @@ export const editor = texts("editor", {
     spoiler: "Hides your message as a spoiler.",
     nick: "Changes your nickname in this community.",
     thread: "Starts a thread.",
+    ban: "Bans a member: @name reason",
+    kick: "Kicks a member: @name reason",
+    timeout: "Times out a member: @name 10m reason",
+    purge: "Deletes recent messages: a number, or @name",
   },
   errors: {
     unavailable: "You can't use /{command} here.",

@@ -13,10 +13,12 @@ export const files = texts("files", {
   zoomIn: "Zoom in",
   zoomOut: "Fit to screen",
   save: "Save image",
+  saveAll: "Save all",
   saving: {
     title: "Save file",
     loading: "Downloading…",
     ready: "Your file is ready.",
+    allReady: "Your files are ready.",
     failed: "The app couldn't save this file. Try again, or use Safari.",
     action: "Save",
     copyLink: "Copy link",
@@ -26,6 +28,11 @@ export const files = texts("files", {
   embed: "Embed",
   hiddenPreview: "Spoiler. Reveal preview.",
   pictureFrom: "Image from {host}",
+  player: {
+    label: "Now playing",
+    float: "Floating video",
+    close: "Close player",
+  },
   voice: {
     label: "Voice message, {time}",
     play: "Play",

@@ -13,6 +13,13 @@ export const gifPicker = texts("gifPicker", {
   unreachable: "Can't reach the GIF provider. Check your connection and any content blocker.",
   noResults: "No GIFs match your search.",
   localOnly: "This searches favorite, recent and shared GIFs. The server's operator can turn on web search.",
+  searchOff: {
+    title: "GIF search is off",
+    member: "Ask the operator who runs this server to turn it on.",
+    operator: "To turn it on for everyone, get an API key from a provider, and enter it in the console.",
+    getKey: "Get a key from {provider}",
+    enterKey: "Enter a key",
+  },
   sections: { favorites: "Favorites", recent: "Recent", trending: "Trending", shared: "Shared here" },
   empty: {
     favorites: "Star any GIF in chat to keep it here.",

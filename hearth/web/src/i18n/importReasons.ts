@@ -16,7 +16,8 @@ const KEYS = `
   export_is_data_package export_is_direct_messages export_is_slackdump export_kind_unknown export_lacks_community
   export_line_unreadable export_missing export_not_json export_omissions export_on_other_node export_out_of_order
   export_outside_folder export_packed_otherwise export_part_missing export_settings export_too_new export_torn
-  export_unreadable export_without_community expression_unavailable fault file_damaged file_not_in_export
+  export_unreadable export_without_community expression_unavailable fault feed_left_out file_damaged
+  file_not_in_export
   file_not_in_source file_not_plain file_too_large file_type_refused file_unreadable files_not_read guild_id_taken
   id_invalid id_repeated id_taken json_encoding_guessed json_items_damaged json_torn json_unknown link_expires
   login_refused member_restrictions members_intent_missing message_cut message_empty message_from_future

@@ -83,6 +83,9 @@ export function texts<const English extends { readonly [name: string]: Message }
   return words(own, area) as Words<English>;
 }
 
+/** Return a text without gaps by its key, for code that must not load the text's catalog. */
+export const translate = (key: string, own: string): string => words(own, key) as string;
+
 /** Return a message as the client uses it: a string, a function that fills gaps, or a group of both. */
 function words(own: Message, key: string): unknown {
   const plain = typeof own === "string";

@@ -53,6 +53,7 @@ export const keys = texts("keys", {
     pin: "Pin",
     unread: "Mark unread",
     save: "Save for later",
+    select: "Select",
     react: "Add reaction",
     remove: "Delete",
   },

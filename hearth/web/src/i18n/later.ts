@@ -25,6 +25,7 @@ export const later = texts("later", {
     saved: "Saved",
     done: "Done",
     read: "Mark as read",
+    readAll: "Mark all as read",
     remove: "Remove",
     remind: "Remind me",
     where: "#{channel} · {community}",

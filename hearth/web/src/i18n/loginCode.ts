@@ -3,7 +3,7 @@ import { texts } from "./index.ts";
 
 export const loginCode = texts("loginCode", {
   page: {
-    intro: "On a device where you're logged in, open Settings → Devices, and choose “Add a device”.",
+    intro: "On a device where you're logged in, open the You tab or click your name, and choose “Add a device”.",
     code: "Login code",
     ask: "Log in as {name}?",
     askIntro: "Continue only if this is your account. Its owner can read everything that you do in it.",
@@ -13,7 +13,6 @@ export const loginCode = texts("loginCode", {
     loggedInIntro: "This device stays logged in to your account. To use the code, log out first.",
   },
   dialog: {
-    title: "Add a device",
     intro: "Log in on your phone or another computer without typing a password there.",
     show: "Show code",
     qr: "QR code for logging in",

@@ -8,13 +8,5 @@ export const navigation = texts("navigation", {
   showPassword: "Show password",
   search: "Search settings",
   noResults: "No settings found.",
-  keywords: {
-    vanity: "Vanity URL",
-    integrations: "Integrations and apps",
-    undo: "Undo actions, restore deleted channels and messages",
-    audit: "History of changes",
-    imported: "Claim messages from Discord or Slack",
-    retention: "Delete old messages and files automatically",
-  },
   groups: { user: "User settings", app: "App settings", developer: "Developer" },
 });

@@ -2,6 +2,6 @@
 import { texts } from "./index.ts";
 
 export const notLoaded = texts("notLoaded", {
-  offline: "Loads when you reconnect",
+  offline: "This will load when you reconnect.",
   community: "This community doesn't exist, or you aren't a member.",
 });

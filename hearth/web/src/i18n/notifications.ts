@@ -72,6 +72,12 @@ export const notifications = texts("notifications", {
     daily: "Daily",
     never: "Never",
   },
+  timeZone: {
+    label: "Time zone",
+    hint: "Applies to quiet hours, and to times in notifications and emails.",
+    automatic: "Automatic",
+    automaticIn: "Automatic ({zone})",
+  },
   quiet: {
     title: "Quiet hours",
     intro: "Notifications and sounds are paused during these hours.",
@@ -80,7 +86,6 @@ export const notifications = texts("notifications", {
     days: "Days",
     start: "From",
     end: "Until",
-    zone: "Time zone",
     allowed: "People who can still notify you",
     choose: "Choose a person",
     disallow: "Remove {name}",

@@ -89,6 +89,7 @@ export const oauth = texts("oauth", {
     removeText: "Its bot, role, commands and webhooks will be removed from this community. Its messages won't be deleted.",
     webhooks: "Other services can also post through {link}.",
     webhooksLink: "webhooks",
+    builtIn: "Role menus, greetings, voice rooms and feeds need no bot. Set them up under {link}.",
     own: "To run your own bot, {link}.",
     ownLink: "create an application",
   },

@@ -10,8 +10,8 @@ const IGNORE = ["i18n/**", "core/api/schema.ts", "core/messages/emoji/**", "core
 // Attributes that a person reads or hears.
 const READ = new Set(["alt", "aria-description", "aria-label", "hint", "label", "placeholder", "title"]);
 
-// Names that look like words and are none: keys, headers, events of the browser, types of errors and a brand.
-const NAMES = /^(Alt|Backquote|Arrow\w+|Backspace|Control|Delete|End|Enter|Escape|Home|Meta|Page\w+|Shift|Tab|Authorization|Content-\w+|Bearer .*|\w+Error|\w+Element|Discord( ·)?)$/;
+// Names that look like words and are none: keys, headers, events of the browser, types of errors, audio devices and a brand.
+const NAMES = /^(Alt|Backquote|Arrow\w+|Backspace|Control|Delete|End|Enter|Escape|Home|Meta|Page\w+|Shift|Tab|Authorization|Content-\w+|Bearer .*|\w+Error|\w+Element|Hearth stream|Monitor of|Linux|Discord( ·)?)$/;
 
 interface Node {
   type: string;

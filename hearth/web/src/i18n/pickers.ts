@@ -11,6 +11,10 @@ export const pickers = texts("pickers", {
     none: "No emoji found. Try another word.",
     loading: "Loading…",
     recent: "Recently used",
+    holdToFavorite: "Hold an emoji to add it to favorites",
+    rightClickToFavorite: "Right-click an emoji to add it to favorites",
+    tooManyFavorites: "You've reached the limit for favorite emoji ({count}). Remove one first.",
+    erase: "Backspace",
     tone: "Skin tone",
     tones: {
       default: "Default",

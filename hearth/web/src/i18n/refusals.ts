@@ -58,6 +58,7 @@ export const refusals = texts("refusals", {
     160005: "This thread is locked.",
     160006: "This community has reached the maximum number of active threads. Archive one first.",
     520001: "This poll has ended.",
+    990651: "This role isn't available right now. Ask a moderator to check the role menu.",
     990401: "Your earlier attempt already went through. Try again only if you want to repeat it.",
     990402: "An earlier attempt may have gone through. Check before you try again.",
   },

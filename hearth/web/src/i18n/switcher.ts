@@ -8,6 +8,7 @@ export const switcher = texts("switcher", {
   group: "Group",
   voice: "Voice",
   community: "Community",
-  failed: "Couldn't load some members and threads. Search again.",
+  failed: "Some people and messages may be missing. Try again in a moment.",
+  offline: "More people and messages will load when you reconnect.",
   hint: "Start with @ for people, # for channels, ! to join voice, or {filter} for messages.",
 });

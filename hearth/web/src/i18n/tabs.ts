@@ -3,7 +3,6 @@ import { texts } from "./index.ts";
 
 export const tabs = texts("tabs", {
   label: "Tabs",
-  dms: "DMs",
   news: { one: "{name}, {count} new item", other: "{name}, {count} new items" },
   choose: "Choose a community to see its channels.",
   none: "You aren't in a community yet.",

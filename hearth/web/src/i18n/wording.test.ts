@@ -67,5 +67,7 @@ test.each([
 
 test("all catalogs follow the wording rules", () => {
   expect(Object.keys(english)).toContain("composer");
-  expect(violations(english)).toEqual([]);
+  // Keywords are what users type instead of our terms, and are never shown as labels.
+  const { keywords: _, ...shown } = english;
+  expect(violations(shown)).toEqual([]);
 });

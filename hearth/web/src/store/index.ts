@@ -5,6 +5,7 @@ import * as audit from "./moderation/audit.ts";
 import * as channels from "./guilds/channels.ts";
 import * as ephemeral from "./messages/ephemeral.ts";
 import type { Reducers } from "./events.ts";
+import * as game from "./users/game.ts";
 import * as guilds from "./guilds/guilds.ts";
 import * as lists from "./guilds/lists.ts";
 import * as messages from "./messages/messages.ts";
@@ -30,7 +31,7 @@ import * as serverConfig from "./shell/serverConfig.ts";
 /** The stores in the order of their handlers: stores that others read come first. */
 const STORES: { reducers: Reducers }[] = [
   session, users, settings, guilds, channels, notify, relationships, notes, messages, reads, typing, outbox, slow, lists, search,
-  audit, planned, voice, serverAlerts, securityAlerts, serverConfig, retention, ephemeral, unknown,
+  audit, planned, voice, serverAlerts, securityAlerts, serverConfig, retention, ephemeral, game, unknown,
 ];
 
 /** Add a store that is loaded later. Its handlers run after all others. */

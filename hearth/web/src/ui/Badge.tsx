@@ -6,7 +6,7 @@ export function Badge(props: { count: number; words?: string; class?: string }):
   return (
     <Show when={props.count > 0}>
       <span class={`${styles.badge} ${props.class ?? ""}`} aria-hidden={props.words ? undefined : "true"}>
-        <span aria-hidden="true"> {props.count > 99 ? "99+" : props.count}</span>
+        <span aria-hidden="true"> {props.count > 999 ? "1k+" : props.count}</span>
         <Show when={props.words}>
           <span class="unseen"> {props.words}</span>
         </Show>

@@ -32,7 +32,7 @@ export function Button(
 export function IconButton(
   props: Base & { icon: IconName; label: string; size?: number; pressed?: boolean; tip?: "above" | "below" | "end" },
 ): JSX.Element {
-  const [own, rest] = splitProps(props, ["icon", "label", "size", "pressed", "class", "tip"]);
+  const [own, rest] = splitProps(props, ["icon", "label", "size", "pressed", "class", "tip", "children"]);
   return (
     <button
       type="button"
@@ -44,6 +44,7 @@ export function IconButton(
       data-tip-at={own.tip ?? "below"}
     >
       <Icon name={own.icon} size={own.size} />
+      {own.children}
     </button>
   );
 }

@@ -1,32 +1,44 @@
 // A long list that renders more rows when its last row comes into view.
-import { createEffect, createMemo, createSignal, For, type JSX, on, onCleanup } from "solid-js";
+import { children, createEffect, createMemo, createSignal, For, type JSX, on, onCleanup } from "solid-js";
 
 /** Rows rendered at a time. */
 const STEP = 100;
 
-export function Gradual<T>(props: {
+interface Props<T> {
   each: readonly T[];
-  class?: string;
   fallback?: JSX.Element;
   children: (one: T) => JSX.Element;
-}): JSX.Element {
-  const [most, setMost] = createSignal(STEP);
+}
+
+/** Use this like `For`. A smaller `step` suits large rows. */
+export function GradualFor<T>(props: Props<T> & { step?: number }): JSX.Element {
+  const step = props.step ?? STEP;
+  const [most, setMost] = createSignal(step);
   const shown = createMemo(() => props.each.slice(0, most()));
-  let list!: HTMLUListElement;
+  const rows = children(() => (
+    <For each={shown()} fallback={props.fallback}>
+      {props.children}
+    </For>
+  ));
   // Observe the last row itself: keyboard users reach it, but nothing behind it.
-  const sight = new IntersectionObserver((entries) => entries.some((one) => one.isIntersecting) && setMost(most() + STEP));
+  const sight = new IntersectionObserver((entries) => entries.some((one) => one.isIntersecting) && setMost(most() + step));
   onCleanup(() => sight.disconnect());
   createEffect(
-    on(shown, () => {
+    on([shown, rows], () => {
       sight.disconnect();
-      if (shown().length < props.each.length && list.lastElementChild) sight.observe(list.lastElementChild);
+      const last = rows.toArray().findLast((row) => row instanceof Element);
+      if (shown().length < props.each.length && last) sight.observe(last);
     }),
   );
+  return <>{rows()}</>;
+}
+
+export function Gradual<T>(props: Props<T> & { class?: string }): JSX.Element {
   return (
-    <ul ref={list} class={props.class}>
-      <For each={shown()} fallback={props.fallback}>
+    <ul class={props.class}>
+      <GradualFor each={props.each} fallback={props.fallback}>
         {(one) => <li>{props.children(one)}</li>}
-      </For>
+      </GradualFor>
     </ul>
   );
 }

@@ -27,13 +27,43 @@ function unscroll(): void {
   if (view && view.scale < 1.05 && (scrollY || view.offsetTop)) scrollTo(0, 0);
 }
 
+/** The greatest height of the window at its current width, which is the one without a keyboard. */
+let tallest = { width: innerWidth, height: innerHeight };
+let lastKeyboard = 0;
+let standIn: string | undefined;
+
+/** Return the height of the open keyboard, on any phone. */
+export function keyboardPx(): number {
+  const missing = view && view.scale < 1.05 ? tallest.height - view.height : 0;
+  return missing >= LEAST_PX ? missing : 0;
+}
+
+/** Return the height that the keyboard last had in this orientation, or 0. */
+export const lastKeyboardPx = (): number => lastKeyboard;
+
+function measure(): void {
+  if (tallest.width !== innerWidth) lastKeyboard = 0;
+  if (tallest.width !== innerWidth || tallest.height < pageHeight()) tallest = { width: innerWidth, height: pageHeight() };
+  if (keyboardPx() && document.activeElement?.matches(":read-write")) lastKeyboard = keyboardPx();
+}
+
+/** Keep the page clear of a panel, as if that were a keyboard. `height` is CSS, and includes the keyboard's `--covered`. */
+export function standInForKeyboard(height: string | undefined): void {
+  standIn = height;
+  fit();
+}
+
 function fit(): void {
   const root = document.documentElement;
+  measure();
   const covered = coveredPx();
   const open = covered >= LEAST_PX;
   const wasOpen = root.hasAttribute("data-keyboard");
-  root.style.setProperty("--keyboard", `${open ? Math.round(covered) : 0}px`);
-  root.toggleAttribute("data-keyboard", open);
+  const keyboard = `${open ? Math.round(covered) : 0}px`;
+  root.style.setProperty("--covered", keyboard);
+  root.style.setProperty("--keyboard", standIn ?? keyboard);
+  root.toggleAttribute("data-keyboard", open || standIn !== undefined);
+  root.toggleAttribute("data-stand-in", standIn !== undefined);
   root.toggleAttribute("data-short", pageHeight() - covered < SHORT_PX);
   revealField();
   // The timeline keeps its end in view as it shrinks, which would push an edited message out.

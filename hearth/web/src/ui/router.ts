@@ -253,6 +253,8 @@ export function navigate(to: string, options: NavigateOptions = {}): void {
     } else if (!isHere) push(to);
     // The signals change last: pages that react to them may navigate again.
     show(url, options.view, options.replace || options.keepCover);
+    // A redirect to a cover gets no entry of its own either.
+    if (options.replace && options.view) current.cover = coverName();
   };
   const guard = !options.replace && url.pathname !== path() && findGuard(options.isLink);
   if (guard) guard.ask(proceed, "navigation");

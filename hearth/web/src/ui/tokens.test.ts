@@ -9,14 +9,28 @@ const css = readFileSync(join(import.meta.dirname, "tokens.css"), "utf8");
 type Colour = [red: number, green: number, blue: number, alpha: number];
 type Tokens = Record<string, string>;
 
+/** Convert an OKLCH color as browsers do, which clip it to sRGB. */
+function toHex(lightness: number, chroma: number, hue: number, alpha: number): string {
+  const a = chroma * Math.cos((hue * Math.PI) / 180);
+  const b = chroma * Math.sin((hue * Math.PI) / 180);
+  const l = (lightness + 0.3963 * a + 0.2158 * b) ** 3;
+  const m = (lightness - 0.1056 * a - 0.0639 * b) ** 3;
+  const s = (lightness - 0.0895 * a - 1.2915 * b) ** 3;
+  const linear = [4.0767 * l - 3.3077 * m + 0.231 * s, -1.2684 * l + 2.6098 * m - 0.3413 * s, -0.0042 * l - 0.7034 * m + 1.7076 * s];
+  const parts = linear.map((part) => Math.min(Math.max(part, 0), 1)).map((part) => (part <= 0.0031308 ? 12.92 * part : 1.055 * part ** (1 / 2.4) - 0.055));
+  return `#${[...parts, alpha].map((part) => Math.round(255 * part).toString(16).padStart(2, "0")).join("")}`;
+}
+
 /** Return the colours of a theme. `side` chooses the value of `light-dark()`. */
-function tokens(theme: string, side: 0 | 1): Tokens {
+function tokens(theme: string, side: 0 | 1, hue?: number): Tokens {
   const found: Tokens = {};
-  for (const selector of [":root", `:root[data-theme="${theme}"]`]) {
+  const accents = hue === undefined ? [] : [":root[data-accent]", `:root[data-accent][data-theme="${theme}"]`];
+  for (const selector of [":root", `:root[data-theme="${theme}"]`, ...accents]) {
     const at = css.indexOf(`${selector} {`);
+    if (at < 0) continue;
     const block = css.slice(at, css.indexOf("}", at));
     for (const [, name, value] of block.matchAll(/--([\w-]+): (.*);/g)) {
-      found[name as string] = (value as string).replace(/light-dark\((.+?), (.+?)\)/g, (_, light, dark) => [light, dark][side]);
+      found[name as string] = (value as string).replaceAll(/oklch\((\S+) (\S+) var\(--hue\)(?: \/ ([\d.]+))?\)/g, (_, l, c, alpha) => toHex(Number(l), Number(c), hue ?? 0, Number(alpha ?? 1))).replace(/light-dark\((.+?), (.+?)\)/g, (_, light, dark) => [light, dark][side]);
     }
   }
   return found;
@@ -67,17 +81,24 @@ test.each([
   ["midnight", 1],
   ["contrast", 0],
   ["contrast", 1],
-] as const)("texts of the theme %s are readable (%i)", (theme, side) => {
-  const all = tokens(theme, side);
+] as const)("texts of the theme %s are readable with each accent (%i)", (theme, side) => {
+  const hues = Array.from({ length: 72 }, (_, step) => step * 5);
+  expect([undefined, ...hues].flatMap((hue) => findLowContrasts(theme, side, hue))).toEqual([]);
+});
+
+function findLowContrasts(theme: string, side: 0 | 1, hue?: number): string[] {
+  const all = tokens(theme, side, hue);
   const colour = (name: string) => parse(all[name] as string);
   const low: string[] = [];
   const check = (name: string, ground: Colour, on: string, least: number) => {
     const found = contrast(colour(name), ground);
     const needed = theme === "contrast" && least === 4.5 ? 7 : least;
-    if (!(found >= needed)) low.push(`${name} on ${on}: ${found.toFixed(2)}`);
+    if (!(found >= needed)) low.push(`${name} on ${on} at hue ${hue}: ${found.toFixed(2)}`);
   };
   for (const [name, grounds, least] of PAIRS) for (const on of grounds) check(name, colour(on), on, least);
   // The chosen entry of a list, and the one below the pointer.
   for (const wash of ["hover", "pressed"]) for (const name of ["text", "soft"]) check(name, over(colour(wash), colour("side")), `${wash} side`, 4.5);
-  expect(low).toEqual([]);
-});
+  // A mention, in a message that mentions the reader.
+  check("ember-ink", over(colour("ember-wash"), over(colour("mark"), colour("main"))), "a mention", 4.5);
+  return low;
+}

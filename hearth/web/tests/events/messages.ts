@@ -10,7 +10,7 @@ import { search, setSearch } from "../../src/store/messages/search.ts";
 import { ann, bob, cat, FORUM, GROUP, GUILD, loadHistory, M1, M2, M3, message, OTHER_GUILD, OTHER_TEXT, ready, receive, TEXT, THREAD, thread, VOICE } from "../support/session.ts";
 import type { Row, Table } from "./table.ts";
 import { consentVersion } from "../../src/store/community/archive.ts";
-import { previews } from "../../src/store/messages/previews.ts";
+import { lacksPreview, previews } from "../../src/store/messages/previews.ts";
 
 const history = () => stretches[TEXT]?.ids;
 const loadedChannels = () => Object.keys(stretches);
@@ -74,6 +74,10 @@ export const messageRows: Table = {
     MESSAGE_UPDATE: dropsPreview(inGroup(M2), inGroup(M1)),
     MESSAGE_DELETE: dropsPreview(inGroup(M2), inGroup(M1)),
     MESSAGE_DELETE_BULK: dropsPreview({ channel_id: GROUP, ids: [M1, M2] }),
+    MESSAGES_RESTORE({ sets }) {
+      receive("MESSAGE_CREATE", inGroup(M2));
+      sets({ channel_id: GROUP, ids: [M1] }, () => lacksPreview(GROUP), true);
+    },
   },
   "store/messages/messages.ts": {
     READY({ sets }) {

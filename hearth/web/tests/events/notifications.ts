@@ -125,6 +125,7 @@ export const notificationRows: Table = {
       keeps(message(M1, { edited_timestamp: "2030" }), stale);
       sets(message(M2, { edited_timestamp: "2030" }), stale, [TEXT]);
     },
+    RECENT_MENTION_RESTORE: ({ sets }) => sets({ channel_id: TEXT, message_id: M1 }, staleChannels(), [TEXT]),
     MESSAGES_RESTORE: ({ sets }) => sets({ channel_id: TEXT, ids: [M1] }, staleChannels(), [TEXT]),
     THREAD_UPDATE({ sets, keeps }) {
       const reopenedIn = (year: string) =>

@@ -4,6 +4,7 @@ import "../../src/actions/users/strangers.ts";
 import { prepare } from "../../src/actions/shell/offline.ts";
 import * as offlineCopy from "../../src/store/shell/known.ts";
 import { listen } from "../../src/store/index.ts";
+import { game } from "../../src/store/users/game.ts";
 import { notes } from "../../src/store/users/notes.ts";
 import { relationships } from "../../src/store/users/relationships.ts";
 import { newestEventId, unseenAlertId } from "../../src/store/users/securityAlerts.ts";
@@ -124,7 +125,7 @@ export const userRows: Table = {
     USER_SETTINGS_UPDATE({ sets, keeps }) {
       const all = {
         status: "idle", locale: "en-GB", gif_consent: "KLIPY", guild_checklists: [GUILD], favorite_channels: ["7"], restricted_guilds: [OTHER_GUILD], default_guilds_restricted: true,
-        friend_source_flags: { mutual_guilds: true }, custom_status: { text: "Baking" },
+        favorite_emojis: ["🦆"], friend_source_flags: { mutual_guilds: true }, custom_status: { text: "Baking" },
         guild_folders: [{ id: 1, name: "Clubs", color: 5, guild_ids: [GUILD] }],
       };
       sets(all, () => settings, all);
@@ -173,6 +174,26 @@ export const userRows: Table = {
     },
     USER_NOTE_UPDATE({ sets }) {
       for (const note of ["potter", ""]) sets({ id: bob.id, note }, () => notes[bob.id], note);
+    },
+  },
+  "store/users/game.ts": {
+    VOICE_REMOTE_SIGNAL({ sets, keeps }) {
+      vi.useFakeTimers();
+      onTestFinished(() => void vi.useRealTimers());
+      const name = () => game()?.name;
+      const report = (remote_id: string, name?: string) => ({ remote_id, action: "activity", activity: name && { name } });
+      sets(report("1", "Chess"), name, "Chess");
+      keeps({ remote_id: "1", action: "press" }, name);
+      keeps(report("2", "Go"), name);
+      sets(report("1"), name, undefined);
+      sets(report("2", "Go"), name, "Go");
+      vi.advanceTimersByTime(20_000);
+      keeps(report("2", "Go"), game);
+      vi.advanceTimersByTime(20_000);
+      expect(name()).toBe("Go");
+      // The companion has crashed.
+      vi.advanceTimersByTime(5000);
+      expect(game()).toBeNull();
     },
   },
   "store/users/securityAlerts.ts": {

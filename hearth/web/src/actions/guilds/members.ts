@@ -36,9 +36,9 @@ export function unsubscribe(guildId: Id): void {
   command(14, { guild_id: guildId, channels: {} });
 }
 
-/** Request members by the beginning of their name. They arrive as an event. */
-export function findMembers(guildId: Id, query: string, limit = 10): void {
-  command(8, { guild_id: guildId, query, limit });
+/** Request members by any part of a name. They arrive as an event. */
+export function findMembers(guildId: Id, query: string, limit = 25): void {
+  command(8, { guild_id: guildId, query, limit, match_part: true });
 }
 
 /** Load the statuses of some members of a large guild, and keep them for as long as the calling view is open. */

@@ -1,13 +1,12 @@
 // @vitest-environment happy-dom
 import { beforeEach, expect, test, vi } from "vitest";
-import { GUILD, guild, logIn, M1, M2, M3, message, receive, storedChannel, TEXT } from "../../../tests/support/session.ts";
+import { GUILD, guild, logIn, M1, M2, M3, message, receive, TEXT } from "../../../tests/support/session.ts";
 import { isLive } from "../../store/guilds/channels.ts";
 import { setDormant } from "../../store/messages/focus.ts";
 import { moment, place, stretches } from "../../store/messages/messages.ts";
 import { notePreferences, preferences } from "../../store/notifications/alerts.ts";
 import { setPanel, setPlace } from "../../store/shell/place.ts";
 import { connectionIs } from "../../store/users/session.ts";
-import { refreshHeads } from "../notifications/recount.ts";
 import { startFocus } from "./focus.ts";
 import { around } from "./messages.ts";
 
@@ -81,14 +80,6 @@ test("a mention stays readable offline, after a gap that the next page closes", 
   expect(stretches[TEXT]).toMatchObject({ ids: [M1, M3], gapAfter: M1, stale: true });
   load();
   expect([stretches[TEXT]?.ids, stretches[TEXT]?.gapAfter]).toEqual([[M1], undefined]);
-});
-
-test("marking as read asks for the head that the server did not repeat", async () => {
-  receive("CHANNEL_HEADS_UPDATE", { [TEXT]: M2 });
-  expect(storedChannel(TEXT).last_message_id).toBe(M2);
-  vi.stubGlobal("fetch", () => Promise.resolve(Response.json([{ id: TEXT, last_message_id: M3 }])));
-  await refreshHeads([storedChannel(TEXT)]);
-  expect(storedChannel(TEXT).last_message_id).toBe(M3);
 });
 
 test("a resume repeats a lost command, and an older node ends the focus", () => {

@@ -11,6 +11,7 @@ import {
   confirmedFocus,
   isDormant,
   LARGE_GUILD_MEMBERS,
+  previewed,
   setConfirmedFocus,
   setDormant,
   type Viewed,
@@ -29,6 +30,7 @@ import { unwrap } from "solid-js/store";
 const SUBSCRIBE_GUILDS = 37;
 /** The server's limits. */
 const MAX_GUILDS = 100;
+const MAX_VIEWED_CHANNELS = 5;
 const MAX_FOCUS_BYTES = 15_000;
 /** The gateway closes a connection that sends too many commands. */
 const MIN_INTERVAL_MS = 1000;
@@ -81,8 +83,11 @@ function notifyRules(): [Id, NotifyRule][] {
 
 function buildFocus(rules: [Id, NotifyRule][]) {
   // A forum's list of posts cannot catch up as a history does.
-  const viewed = onScreen().filter((channel) => !isDormant() || isForum(channel));
-  const viewedIn = (id: Id) => viewed.filter((channel) => channel.guild_id === id).map((channel) => channel.id);
+  const open = onScreen().filter((channel) => !isDormant() || isForum(channel));
+  const listed = isDormant() || !rules.length ? [] : previewed().flatMap((id) => channels[id] ?? []);
+  const viewed = [...new Set([...open, ...listed])];
+  const viewedIn = (id: Id) =>
+    viewed.flatMap((channel) => (channel.guild_id === id ? channel.id : [])).slice(0, MAX_VIEWED_CHANNELS);
   for (let count = rules.length; ; count -= 1) {
     const focus = {
       guilds: Object.fromEntries(rules.slice(0, count).map(([id, rule]) => [id, { channels: viewedIn(id), ...rule }])),

@@ -38,6 +38,10 @@ export async function dismissMention(messageId: Id): Promise<void> {
   }
 }
 
+export async function restoreMention(messageId: Id): Promise<void> {
+  await request("PUT", `/users/@me/mentions/${messageId}`);
+}
+
 /** Remove another user's reaction. */
 export async function removeReaction(message: Message, emoji: Emoji, userId: Id): Promise<void> {
   await request("DELETE", `/channels/${message.channel_id}/messages/${message.id}/reactions/${emojiPath(emoji)}/${userId}`);

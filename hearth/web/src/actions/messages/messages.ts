@@ -4,7 +4,7 @@ import { request } from "../../api/client.ts";
 import { PAGE, takePage } from "../../core/api/early.ts";
 import { Refusal } from "../../core/api/refusal.ts";
 import { compare } from "../../core/api/snowflake.ts";
-import { type Channel, type Emoji, type Id, isWebhook, type Message, MessageFlag } from "../../core/api/types.ts";
+import { type Emoji, type Id, isWebhook, type Message, MessageFlag } from "../../core/api/types.ts";
 import { channels, expectThreads, isLive, noteThreads } from "../../store/guilds/channels.ts";
 import { guilds, memberOf } from "../../store/guilds/guilds.ts";
 import { apply } from "../../store/index.ts";
@@ -244,12 +244,6 @@ export function read(channelId: Id, last = channels[channelId]?.last_message_id)
   });
 }
 
-/** Mark several channels as read. */
-export async function readAll(list: readonly Channel[]): Promise<void> {
-  const read_states = list.map((one) => ({ channel_id: one.id, message_id: one.last_message_id ?? lastRead(one) }));
-  await request("POST", "/read-states/ack-bulk", { body: { read_states } });
-}
-
 /** Mark a message and all later ones of its channel as unread. The server counts the mentions in them. */
 export async function unread(message: Pick<Message, "id" | "channel_id">): Promise<void> {
   const { id, channel_id } = message;
@@ -277,11 +271,6 @@ export interface Count {
 /** Return how many messages a channel has after one of them. */
 export function countAfter(channelId: Id, messageId: Id): Promise<Count> {
   return request<Count>("GET", `/channels/${channelId}/messages/count`, { query: { after: messageId } });
-}
-
-/** Mark all channels of a guild as read. */
-export async function readGuild(guildId: Id): Promise<void> {
-  await request("POST", `/guilds/${guildId}/ack`, { body: {} });
 }
 
 /** Ignore a refusal of a request that the next one repeats anyway. */

@@ -8,8 +8,9 @@ import { sampleClock } from "../../core/time/serverClock.ts";
 import { view } from "../../store/messages/messages.ts";
 import { draftOf, enqueue, leave, outbox, settle } from "../../store/messages/outbox.ts";
 import { uploads } from "../../store/messages/uploads.ts";
-import { noteRead } from "../../store/notifications/reads.ts";
+import { noteRead, readingIs } from "../../store/notifications/reads.ts";
 import { keep, readAll } from "../../store/shell/kept.ts";
+import { setPlace } from "../../store/shell/place.ts";
 import { connectionIs } from "../../store/users/session.ts";
 import { runCommand } from "../bots/interactions.ts";
 import { replaceAddress } from "../webhooks/webhooks.ts";
@@ -91,6 +92,22 @@ test("a message that another tab discards leaves this one too", async () => {
   expect(outbox).toHaveLength(0);
 });
 
+test.each<[string, object[], string[]]>([
+  ["go first", [{}, {}], ["0", "1", "mine"]],
+  ["go first even if their tab's clock is ahead", [{ at: NOW + 900 }], ["0", "mine"]],
+  ["stay if they have failed or are for another channel", [{ failed: "No" }, { channel_id: GROUP }], ["mine"]],
+  ["stay if they wait for an upload", [{}, { uploading: true }, { inOrder: true }], ["0", "mine"]],
+])("another tab's unsent messages %s", async (_, stored, order) => {
+  for (const [index, more] of stored.entries()) {
+    const nonce = String(index);
+    keep(`outbox.${ann.id}.${nonce}`, { nonce, channel_id: TEXT, content: nonce, at: NOW - 5000 + index, ...more });
+  }
+  respond(200, message("5", { author: ann }));
+  send(TEXT, { content: "mine" });
+  await vi.advanceTimersByTimeAsync(100);
+  expect(sent.map(({ body }) => body.content)).toEqual(order);
+});
+
 test("a deletion is stored only while it is under way", async () => {
   respond(200);
   const deleting = remove(message(M1));
@@ -140,6 +157,15 @@ test.each<[string, () => Promise<unknown>]>([
     await press().catch(() => {});
   }
   expect(sent.map(({ replay }) => replay)).toEqual([null, "1", null]);
+});
+
+test("a role menu that is submitted again uses the message of the lost attempt", async () => {
+  for (const status of [500, 200]) {
+    respond(status);
+    await postMessage(TEXT, {}, "form").catch(() => {});
+  }
+  expect(sent.map(({ replay }) => replay)).toEqual([null, null]);
+  expect(sent[1]?.key).toBe(sent[0]?.key);
 });
 
 test("scheduling the same text for another time doesn't move the earlier message", async () => {
@@ -200,7 +226,8 @@ test("a text that was written offline doesn't wait for another tab's upload", as
   expect(sent.map(({ body }) => body.content)).toEqual(["Running late"]);
 });
 
-test("a dialog's message leaves a conversation unread that isn't on screen", async () => {
+test.each([null, GROUP])("a dialog's message leaves a backlog unread, with %s on screen", async (channel) => {
+  setPlace({ guild: "@me", channel, message: null });
   noteRead(GROUP, M1);
   respond(500);
   await postMessage(GROUP, { content: "An invite" }).catch(() => {});
@@ -209,19 +236,25 @@ test("a dialog's message leaves a conversation unread that isn't on screen", asy
   await postMessage(GROUP, { content: "An invite" });
   expect(sent.map(({ body }) => body.last_read_id)).toEqual([M1, M2]);
   expect(sent[1]?.key).toBe(sent[0]?.key);
+  setPlace({ guild: null, channel: null, message: null });
 });
 
 test.each([
-  ["isn't on screen", false, false, M1],
-  ["isn't on screen and is marked as unread", false, true, M1],
-  ["is shown outside the main view", true, false, M2],
-])("the read position of a message to a conversation that %s", async (_, isShown, manual, position) => {
+  ["isn't on screen", false, false, false, M1],
+  ["isn't on screen and is marked as unread", false, false, true, M1],
+  ["is shown above its unread messages", true, false, false, M1],
+  ["is shown above its unread messages and is marked as unread", true, false, true, M1],
+  ["is read at its end", true, true, false, M2],
+  ["is read at its end and is marked as unread", true, true, true, M1],
+])("the read position of a message to a conversation that %s", async (_, isShown, isAtEnd, manual, position) => {
   loadHistory(message(M1, { channel_id: GROUP }), message(M2, { channel_id: GROUP }));
   receive("MESSAGE_ACK", { channel_id: GROUP, message_id: M1, manual });
   view(GROUP, isShown);
+  readingIs(GROUP, () => isAtEnd);
   respond(403);
   send(GROUP, { content: "A comment" });
   view(GROUP, false);
+  readingIs(GROUP, null);
   await vi.advanceTimersByTimeAsync(100);
   expect(sent.map(({ body }) => body.last_read_id)).toEqual([position]);
 });

@@ -39,6 +39,20 @@ const INDEX_POLL_MS = 2000;
 /** Stands for the cursor of a page from `fetchByOffset`. */
 const BY_OFFSET = "offset";
 
+/** Search all communities and DMs once, without a change to the search panel. */
+export function searchEverywhere(query: Record<string, string | number | boolean | Id[]>): Promise<Found> {
+  return request<Found>("GET", "/users/@me/messages/search", { query: { ...query, nsfw_guild_id: Object.keys(guilds).filter(isAgeConfirmed) } });
+}
+
+/** Return whether other places have results for a search that found nothing in its own, or undefined if that's unknown. */
+async function hasResultsElsewhere(): Promise<boolean | undefined> {
+  const { text, filters, sort } = search;
+  if (filters.some(({ kind }) => kind === "in")) return false;
+  const reply = await searchEverywhere({ ...queryOf(text, filters, sort), limit: 1 }).catch(() => undefined);
+  if (reply?.total_results || reply?.titles?.length) return true;
+  return reply && !reply.unavailable_ids?.length && !reply.indexing_ids?.length ? false : undefined;
+}
+
 /** Fetch a page. During a rolling upgrade, a node may know only the routes for one guild or DM. */
 async function fetchPage(): Promise<Found> {
   const { text, filters, sort, page } = search;
@@ -81,10 +95,17 @@ async function fetchByOffset(scope: Id, query: ReturnType<typeof queryOf>, page:
   return { ...reply, messages, total_results: remaining, next_cursor: remaining > PAGE ? BY_OFFSET : null, doing_deep_historical_index: true };
 }
 
-function showPage(reply: Found, page: number): void {
-  const { titles = [], channels: dms = [] } = reply;
+/** Return a reply's messages and DMs as the stores have them, and learn their users. */
+export function readResults(reply: Found): { messages: Message[]; dms: Channel[] } {
+  const { channels: dms = [] } = reply;
   const messages = reply.messages.flat().map((one) => ({ ...one, guild_id: channels[one.channel_id]?.guild_id }));
   for (const user of [...messages.flatMap((one) => [one.author, ...one.mentions]), ...dms.flatMap((dm) => dm.recipients)]) learn(user);
+  return { messages, dms: dms.map(({ recipients, ...dm }) => ({ ...dm, recipient_ids: recipients.map((user) => user.id) })) };
+}
+
+function showPage(reply: Found, page: number): void {
+  const { titles = [] } = reply;
+  const { messages, dms } = readResults(reply);
   // A cursor skips what an earlier page lacked, so gaps count until the search starts over.
   const gaps = (before: Id[] = [], now: Id[] = []) => [...new Set([...(page ? before : []), ...now])];
   setSearch({
@@ -95,7 +116,7 @@ function showPage(reply: Found, page: number): void {
     titles: titles.map((thread) => thread.id),
     hasMoreTitles: reply.has_more_titles,
     titlesExpanded: false,
-    dms: dms.map(({ recipients, ...dm }) => ({ ...dm, recipient_ids: recipients.map((user) => user.id) })),
+    dms,
     unavailable: gaps(search.unavailable, reply.unavailable_ids),
     unindexed: gaps(search.unindexed, reply.indexing_ids),
     indexed: reply.documents_indexed ?? 0,
@@ -117,7 +138,10 @@ export async function find(change: Partial<Pick<Search, "text" | "filters" | "so
   try {
     const noteThreads = expectThreads();
     const reply = await fetchPage();
+    const isEmptyHere = !everywhere && !page && !reply.total_results && !reply.titles?.length && !reply.indexing_ids?.length;
+    const elsewhere = isEmptyHere && isCurrent() && (await hasResultsElsewhere());
     if (!isCurrent()) return;
+    setSearch({ elsewhere });
     noteThreads([...(reply.threads ?? []), ...(reply.titles ?? [])]);
     showPage(reply, page);
     if (search.phase === "indexing") setTimeout(() => isCurrent() && void find({ page }, { quiet: true }), INDEX_POLL_MS);

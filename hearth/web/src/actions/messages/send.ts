@@ -8,11 +8,11 @@ import { type Id, type Message, MessageFlag } from "../../core/api/types.ts";
 import { lastServerTime, serverNow } from "../../core/time/serverClock.ts";
 import { composer } from "../../i18n/composer.ts";
 import { bridgedChannel, channels } from "../../store/guilds/channels.ts";
-import { isKeptUnread, lastRead } from "../../store/notifications/reads.ts";
+import { isBeingRead, isKeptUnread, lastRead } from "../../store/notifications/reads.ts";
 import { setReplyingTo } from "../../store/messages/targets.ts";
 import { apply } from "../../store/index.ts";
 import { isViewed, messages, stretches } from "../../store/messages/messages.ts";
-import { amend, draftConsent, enqueue, failed, filesReady, type Outgoing, outbox, outgoingIn, returnToDraft, type SentFile, settle, waits } from "../../store/messages/outbox.ts";
+import { adoptEarlier, amend, draftConsent, enqueue, failed, filesReady, nextWritingTime, type Outgoing, outbox, outgoingIn, returnToDraft, type SentFile, settle, waits } from "../../store/messages/outbox.ts";
 import { isCatchingUp } from "../../store/notifications/catchUp.ts";
 import { isCovered, isOnScreen } from "../../store/shell/place.ts";
 import { session } from "../../store/users/session.ts";
@@ -60,17 +60,17 @@ const uploadsElsewhere = (message: Outgoing) => Boolean(message.uploading) && !m
 
 /** Queue a message. With `attached`, the files in the channel's composer go with it. */
 export function send(channelId: Id, { recording, ...written }: Written, attached = false): void {
-  const at = serverNow();
-  const nonce = makeNonce(at, Math.random);
+  const at = nextWritingTime(channelId, serverNow());
+  const nonce = makeNonce(serverNow(), Math.random);
   const files = attached ? uploadsIn(channelId) : [];
   const content = nameEmoji(written.content ?? "", channels[channelId]?.guild_id);
   const consent = written.consent ?? (attached ? draftConsent(channelId) : sawNotice(channelId));
   const inOrder = session.connection !== "ready" && unsentBytes() <= BRIEF_UPLOAD_BYTES && !outgoingIn(channelId).some(uploadsElsewhere);
   const isOffScreen = isCatchingUp() ? !isViewed(channelId) : isCovered() || (!isOnScreen(channelId) && !isViewed(channelId));
-  // A cached timeline has messages that the author never saw.
-  const stretch = isOffScreen ? undefined : stretches[channelId];
+  // Unless the author follows the end of the timeline, it has loaded messages that they never saw.
+  const stretch = !isOffScreen && isBeingRead(channelId) && !isKeptUnread(channelId) ? stretches[channelId] : undefined;
   const writtenAfter = stretch?.gapAfter ?? stretch?.ids.at(-1);
-  enqueue({ ...written, writtenAfter, isOffScreen: isOffScreen || undefined, content, consent, bridged: bridgedChannel(channels[channelId])?.bridged, nonce, channel_id: channelId, at, uploading: files.length > 0 || Boolean(recording) || undefined, inOrder: inOrder || undefined });
+  enqueue({ ...written, writtenAfter, content, consent, bridged: bridgedChannel(channels[channelId])?.bridged, nonce, channel_id: channelId, at, uploading: files.length > 0 || Boolean(recording) || undefined, inOrder: inOrder || undefined });
   if (recording) addFile(channelId, recording.file, { nonce, consent, spoken: { seconds: recording.seconds, waveform: recording.waveform } });
   // In one step: the message must not leave with the first file alone.
   batch(() => {
@@ -208,6 +208,7 @@ async function pump(channelId: Id): Promise<void> {
   try {
     let wait = FIRST_WAIT_MS;
     for (;;) {
+      adoptEarlier(channelId);
       const queue = outbox.filter((one) => one.channel_id === channelId && !one.failed);
       const first = queue.findIndex((one) => one.uploading);
       const next = queue.find((one, at) => !one.uploading && !(one.inOrder && first >= 0 && first < at));
@@ -298,8 +299,8 @@ export function attachmentsOf(files: SentFile[]): Record<string, unknown>[] {
 function form(one: Outgoing): Record<string, unknown> {
   const body: Record<string, unknown> = { content: one.content, nonce: one.nonce, enforce_nonce: true, archive_consent: Boolean(one.consent), bridge_consent: Boolean(one.bridged) };
   const channel = channels[one.channel_id];
-  // Replying inside a conversation ends its manual unread mark.
-  if (channel && (one.isOffScreen || !isKeptUnread(channel.id))) body.last_read_id = newer(lastRead(channel), one.writtenAfter);
+  if (channel) body.last_read_id = newer(lastRead(channel), one.writtenAfter);
+  if (one.writtenAfter) body.written_after_id = one.writtenAfter;
   if (one.stickers) body.sticker_ids = one.stickers.map((each) => each.id);
   if (one.files?.length) {
     body.attachments = attachmentsOf(one.files);

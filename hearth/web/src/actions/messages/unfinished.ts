@@ -20,6 +20,8 @@ import { myId } from "../../store/users/session.ts";
 const RETRIED_STATUSES = [401, 429];
 /** Long enough for a reload. Later, a vote, pin or reaction could undo a choice made on another device. */
 const MAX_CHOICE_AGE_MS = 60_000;
+/** Limits the wait for another tab's undo, because that tab's clock may have been wrong. */
+const MAX_UNDO_WAIT_MS = 6000;
 /** The path of an edit or a deletion. */
 const MESSAGE_PATH = /^\/channels\/(\d+)\/messages\/\d+$/;
 
@@ -40,6 +42,8 @@ interface Change {
   editedAt?: string | null;
   /** Set for a reaction that was made offline. The page shows it, and sends it however old it is. */
   queued?: Reaction;
+  /** For a deletion whose request hasn't started, the time until which it can be undone. */
+  dueAt?: number;
 }
 
 /** The changes of this page, whose callers report their failure. */
@@ -64,8 +68,8 @@ const prefix = () => `unfinished.${myId()}.`;
 const isCurrent = (name: string, id: string) => read<Change | null>(name, null)?.id === id;
 
 /** Make the server reject a change whose request may still arrive, although nobody waits for it. */
-function abandonLeftover({ id, queued }: Change): void {
-  if (!queued && !running.has(id)) abandonChange(id);
+function abandonLeftover({ id, queued, dueAt }: Change): void {
+  if (!queued && !dueAt && !running.has(id)) abandonChange(id);
 }
 
 function withdrawalSignal(name: string, method: Change["method"]): AbortSignal | undefined {
@@ -172,6 +176,22 @@ export async function requestDurably<T>(
   }
 }
 
+/** Store deletions that this page will send at `dueAt`, in case it closes first. Return the function that forgets them. */
+export function storeDeletions(messages: Message[], dueAt: number): () => void {
+  const id = newKey();
+  const names = messages.map((message) => `${prefix()}/channels/${message.channel_id}/messages/${message.id}`);
+  running.add(id);
+  for (const name of names) {
+    // An unsent edit must outlast an undo.
+    const hasEdit = read<Change | null>(name, null)?.method === "PATCH";
+    if (!hasEdit) keep(name, { id, method: "DELETE", dueAt } satisfies Change);
+  }
+  return () => {
+    running.delete(id);
+    for (const name of names) if (isCurrent(name, id)) keep(name, null);
+  };
+}
+
 /** Stop sending the edit of a message, because its author has canceled it. */
 export function withdrawEdit(channelId: Id, messageId: Id): void {
   const name = `${prefix()}/channels/${channelId}/messages/${messageId}`;
@@ -181,9 +201,16 @@ export function withdrawEdit(channelId: Id, messageId: Id): void {
 }
 
 /** Send a stored change unless it could overwrite a newer one. Return what to tell its author, if anything. */
-async function replay(name: string, path: string, { id, method, body, editedAt, queued }: Change): Promise<string | undefined> {
+async function replay(
+  name: string,
+  path: string,
+  { id, method, body, editedAt, queued, dueAt }: Change,
+): Promise<string | undefined> {
   const ageMs = Math.abs(serverNow() - nonceMs(id));
   if (!queued && !MESSAGE_PATH.test(path) && ageMs > MAX_CHOICE_AGE_MS) return words.pending.choiceUnknown;
+  // The tab that stored the deletion may still be open, and offer to undo it.
+  const undoMs = Math.min((dueAt ?? 0) - serverNow(), MAX_UNDO_WAIT_MS);
+  if (undoMs > 0) await new Promise((done) => setTimeout(done, undoMs));
   try {
     if (editedAt !== undefined) {
       const current = await request<Message>("GET", path);

@@ -3,9 +3,9 @@ import { batch, createEffect, createRoot, untrack } from "solid-js";
 import { request } from "../../api/client.ts";
 import { Refusal } from "../../core/api/refusal.ts";
 import type { UnreadStateObject } from "../../core/api/schema.ts";
-import type { Channel, Id } from "../../core/api/types.ts";
+import type { Id } from "../../core/api/types.ts";
 import { isArchived } from "../../core/threads/threads.ts";
-import { channels, hasMessageAccess, isLive, isVoice, setChannelActivity } from "../../store/guilds/channels.ts";
+import { channels, hasMessageAccess, isVoice, setChannelActivity } from "../../store/guilds/channels.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
 import { outdate } from "../../store/messages/messages.ts";
 import { countingRule, hasNews, reads, setReadState } from "../../store/notifications/reads.ts";
@@ -69,15 +69,6 @@ async function recount(ids: Id[], audience: Audience): Promise<void> {
     });
   } catch (error) {
     if (error instanceof Refusal && error.passing) for (const id of ids) schedule(id, audience, RETRY_MS);
-  }
-}
-
-/** Fetch the newest message IDs of a guild's channels. The server doesn't repeat an unread mark. */
-export async function refreshHeads(list: readonly Channel[]): Promise<void> {
-  const guildId = list.find(({ id }) => !isLive(id))?.guild_id;
-  if (!guildId) return;
-  for (const state of await request<UnreadStateObject[]>("GET", `/guilds/${guildId}/unread-states`)) {
-    if (!isLive(state.id) && list.some(({ id }) => id === state.id)) setChannelActivity(state);
   }
 }
 

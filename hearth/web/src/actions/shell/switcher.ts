@@ -1,57 +1,44 @@
-// Loads the members and threads that the quick switcher can't find in the stores.
+// Loads the members, threads and messages that the search box can't find in the stores. Each takes one request.
 import { batch } from "solid-js";
 import { request } from "../../api/client.ts";
-import type { Id } from "../../core/api/types.ts";
-import { hasThreads, isForum } from "../../core/threads/threads.ts";
-import { channels, may, noteThreads } from "../../store/guilds/channels.ts";
-import { guildList, members, noteMember } from "../../store/guilds/guilds.ts";
-import { isAgeGated } from "../../store/moderation/ageGate.ts";
-import { place } from "../../store/shell/place.ts";
-import { recentChannels } from "../../store/shell/prefs.ts";
-import { session } from "../../store/users/session.ts";
-import { searchMembers } from "../messages/editor/mentions.ts";
-import type { FoundThreads } from "../threads/threads.ts";
-import { findThreads } from "../threads/threads.ts";
+import type { Channel, Id, Member, Message } from "../../core/api/types.ts";
+import { expectThreads } from "../../store/guilds/channels.ts";
+import { guildList, guilds, members, noteMember } from "../../store/guilds/guilds.ts";
+import { readResults, searchEverywhere } from "../messages/search.ts";
 
-/** The API searches the archive of one channel at a time. */
-const MAX_ARCHIVE_SEARCHES = 8;
+const MAX_MESSAGES = 4;
+/** The server's limit. */
+const MEMBERS_PER_SEARCH = 25;
 
-/** The gateway session in which each guild's active threads were loaded. Events keep them current. */
-const threadsLoadedIn = new Map<Id, typeof session.sessionId>();
-
-export async function loadMembersNamed(name: string): Promise<void> {
-  const load = async ({ id }: { id: Id }) => {
-    const found = await searchMembers(id, name);
-    batch(() => found.forEach((member) => members[id]?.[member.user.id] ?? noteMember(id, member)));
-  };
-  await Promise.all(
-    guildList()
-      .filter((guild) => guild.large)
-      .map(load),
-  );
+export interface BestMessages {
+  messages: Message[];
+  /** The DMs of the messages, including closed ones. */
+  dms: Channel[];
+  /** Whether every community and DM was searched. */
+  isComplete: boolean;
 }
 
-export async function loadActiveThreads(): Promise<void> {
-  const { sessionId } = session;
-  const load = async ({ id }: { id: Id }) => {
-    const { threads } = await request<FoundThreads>("GET", `/guilds/${id}/threads/active`);
-    noteThreads(threads.filter((thread) => !channels[thread.id]));
-    threadsLoadedIn.set(id, sessionId);
-  };
-  await Promise.all(
-    guildList()
-      .filter((guild) => threadsLoadedIn.get(guild.id) !== sessionId)
-      .map(load),
+export const hasUnloadedMembers = (): boolean => guildList().some((guild) => guild.large || guild.outgrown);
+
+/** Load the best matches from all communities. Return whether each of them has answered, and whether more may match. */
+export async function loadMembersNamed(name: string): Promise<{ isComplete: boolean; hasMore: boolean }> {
+  const reply = await request<{ members: { guild_id: Id; member: Member }[]; unavailable_ids: Id[] }>(
+    "GET",
+    "/users/@me/members/search",
+    { query: { query: name } },
   );
+  batch(() => {
+    for (const { guild_id: guildId, member } of reply.members) {
+      if (guilds[guildId] && !members[guildId]?.[member.user.id]) noteMember(guildId, member);
+    }
+  });
+  return { isComplete: !reply.unavailable_ids.length, hasMore: reply.members.length >= MEMBERS_PER_SEARCH };
 }
 
-/** Search the archives of the recent channels, and then those of the open community, forums first. */
-export async function loadArchivedThreads(name: string): Promise<void> {
-  const nearby = Object.values(channels).filter((channel) => channel.guild_id === place().guild);
-  const parents = [...new Set([...recentChannels().flatMap((id) => channels[id] ?? []), ...nearby.filter(isForum), ...nearby])]
-    .filter(
-      (channel) => (hasThreads(channel) || isForum(channel)) && may(channel, "READ_MESSAGE_HISTORY") && !isAgeGated(channel.id),
-    )
-    .slice(0, MAX_ARCHIVE_SEARCHES);
-  await Promise.all(parents.map(({ id }) => findThreads(id, { name, archived: true, sort_by: "archive_time" }, 0)));
+/** Load the threads whose names contain a text, and return the best messages with it. */
+export async function loadThreadsAndMessages(text: string): Promise<BestMessages> {
+  const noteThreads = expectThreads();
+  const reply = await searchEverywhere({ content: text, sort_by: "relevance", limit: MAX_MESSAGES, match_title_part: true });
+  noteThreads([...(reply.threads ?? []), ...(reply.titles ?? [])]);
+  return { ...readResults(reply), isComplete: !reply.unavailable_ids?.length };
 }

@@ -2,7 +2,8 @@
 import { createEffect, createMemo, createRoot, on } from "solid-js";
 import type { Activity, CustomStatus } from "../../core/api/types.ts";
 import { apply } from "../../store/index.ts";
-import { isAway, watchInput } from "../../store/users/idle.ts";
+import { game } from "../../store/users/game.ts";
+import { isAway, mayBeFrozen, watchInput } from "../../store/users/idle.ts";
 import { myId, session } from "../../store/users/session.ts";
 import { settings } from "../../store/users/settings.ts";
 import { isFuture } from "../../store/time/clock.ts";
@@ -21,7 +22,7 @@ function activityOf(status: CustomStatus): Activity {
   return { type: 4, name: "custom", state: status.text, emoji };
 }
 
-/** Keep the gateway informed of the chosen status and of an idle person, also after a new connection. Remove a custom status at its end. */
+/** Keep the gateway informed of the chosen status, the game and an idle person, also after a new connection. Remove a custom status at its end. */
 export function keepStatus(): void {
   let told = false;
   /** The end of the last status that was removed. If the server fails, the next start of the client tries again. */
@@ -33,16 +34,19 @@ export function keepStatus(): void {
   watchInput();
   createRoot(() => {
     const unexpired = createMemo(() => isFuture(settings.custom_status?.expires_at));
+    // A frozen page can't take a game back, and its session lasts for minutes.
+    const shownGame = createMemo(() => (mayBeFrozen() ? null : game()));
     createEffect(
-      on([() => session.connection === "ready" && session.phase === "in", () => settings.status, () => settings.custom_status, isAway, unexpired], ([ready, status, kept, afk]) => {
+      on([() => session.connection === "ready" && session.phase === "in", () => settings.status, () => settings.custom_status, isAway, shownGame, unexpired], ([ready, status, kept, afk, playing]) => {
         if (!ready) return;
         const end = kept?.expires_at;
         const custom = !end || isFuture(end) ? kept : null;
         if (end && !custom) expire(end);
         // A new session is online without a custom status.
-        if (!told && status === "online" && !custom && !afk) return;
+        if (!told && status === "online" && !custom && !afk && !playing) return;
         told = true;
         const activities = custom ? [activityOf(custom)] : [];
+        if (playing && status !== "invisible") activities.push(playing);
         command(3, { status, since: 0, activities, afk });
         apply("PRESENCE_UPDATE", { user: { id: myId() }, status: status === "invisible" ? "offline" : status, activities });
       }),

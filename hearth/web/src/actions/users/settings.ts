@@ -1,6 +1,7 @@
 // Changes of the settings that all clients of the person share.
 import { unwrap } from "solid-js/store";
 import { request } from "../../api/client.ts";
+import type { Id } from "../../core/api/types.ts";
 import { apply } from "../../store/index.ts";
 import { type SharedSettings, settings } from "../../store/users/settings.ts";
 import { inTurn } from "../shell/inTurn.ts";
@@ -20,4 +21,9 @@ export async function changeSettings(change: Partial<SharedSettings>): Promise<v
     apply("USER_SETTINGS_UPDATE", before);
     throw error;
   }
+}
+
+/** Save the conversation at which a new device opens. A failure doesn't matter, because the next visit replaces it. */
+export function saveLastChannel(id: Id): void {
+  request("PATCH", "/users/@me/settings", { body: { last_channel_id: id }, keepalive: true }).catch(() => {});
 }

@@ -1,11 +1,9 @@
 // Corrects the status of users about whom no guild sends updates. No event names them when their updates start or stop.
 import { request } from "../../api/client.ts";
-import { ChannelType, type Id, type Presence, RelationshipType } from "../../core/api/types.ts";
+import { ChannelType, type Id, type Presence } from "../../core/api/types.ts";
 import { channels } from "../../store/guilds/channels.ts";
-import { guilds, members } from "../../store/guilds/guilds.ts";
 import { addStore } from "../../store/index.ts";
-import { relationships } from "../../store/users/relationships.ts";
-import { myId } from "../../store/users/session.ts";
+import { isStranger } from "../../store/users/strangers.ts";
 import { isKnownOnline, onlineIds, setStatus, users } from "../../store/users/users.ts";
 
 const DELAY_MS = 300;
@@ -16,8 +14,6 @@ const uncertain = new Set<Id>();
 const mayHaveClosed = new Set<Id>();
 let timer: ReturnType<typeof setTimeout> | undefined;
 
-const sharesSmallGuild = (id: Id) => Object.values(guilds).some((guild) => !guild.outgrown && members[guild.id]?.[id]);
-const isStranger = (id: Id) => id !== myId() && relationships[id]?.type !== RelationshipType.FRIEND && !sharesSmallGuild(id);
 const dmPartners = () => new Set(Object.values(channels).flatMap((dm) => (dm.type === ChannelType.DM && dm.recipient_ids) || []));
 
 function check(ids: Id[]): void {

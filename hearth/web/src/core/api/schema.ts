@@ -96,6 +96,10 @@ export type AuthorizeObject = { application: PublicApplicationObject; bot: UserO
 
 export type AuthorsObject = { service: string; total: number; claimed: number; authors: Array<AuthorObject>; requests: Array<ClaimRequestObject>; invitation: InvitationObject };
 
+export type AutoRoleObject = { role_id: string | null; author_id: string | null; problem: "author_left" | "author_not_allowed" | "role_unknown" | "role_too_high" | "role_too_powerful" | null };
+
+export type AutoRolePut = { role_id: string | number | null };
+
 export type AutocompleteRequest = { application_id: string | number; channel_id: string | number; nonce?: string | number | null; locale?: string | null; archive_consent?: boolean; data: GivenCommand; type: 4 };
 
 export type BackupCodeObject = { user_id: string; code: string; consumed: boolean };
@@ -126,7 +130,7 @@ export type BridgeObject = { state: string; problem: ReasonObject | null; connec
 
 export type BridgeToggle = { enabled: boolean };
 
-export type BulkAck = { channel_id: string | number; message_id: string | number; read_state_type?: number; read_at?: number | null };
+export type BulkAck = { channel_id: string | number; message_id: string | number; read_state_type?: number; read_at?: number | null; manual?: boolean; to_newest?: boolean };
 
 export type BulkAckPut = { read_states: Array<BulkAck> };
 
@@ -154,17 +158,17 @@ export type ChannelArchiveObject = { apps: boolean; invite: boolean };
 
 export type ChannelChoice = { id: string; name: string };
 
-export type ChannelCreate = { type?: 0 | 2 | 4 | 5 | 13 | 15 | 16 | null; position?: number | null; topic?: string | null; nsfw?: boolean | null; rate_limit_per_user?: number | null; bitrate?: number | null; user_limit?: number | null; parent_id?: string | number | null; permission_overwrites?: Array<OverwriteRequest> | null; rtc_region?: string | null; video_quality_mode?: 1 | 2 | null; default_auto_archive_duration?: 60 | 1440 | 4320 | 10080 | null; default_thread_rate_limit_per_user?: number | null; available_tags?: Array<TagRequest> | null; default_reaction_emoji?: EmojiChoice | null; default_sort_order?: 0 | 1 | null; default_forum_layout?: 0 | 1 | 2 | null; default_tag_setting?: "match_some" | "match_all" | null; flags?: string | number | null; link_previews?: boolean | null; voice_encryption?: "off" | "preferred" | "required" | null; name: string };
+export type ChannelCreate = { type?: 0 | 2 | 4 | 5 | 13 | 15 | 16 | null; position?: number | null; topic?: string | null; nsfw?: boolean | null; rate_limit_per_user?: number | null; bitrate?: number | null; user_limit?: number | null; parent_id?: string | number | null; permission_overwrites?: Array<OverwriteRequest> | null; rtc_region?: string | null; video_quality_mode?: 1 | 2 | null; default_auto_archive_duration?: 60 | 1440 | 4320 | 10080 | null; default_thread_rate_limit_per_user?: number | null; available_tags?: Array<TagRequest> | null; default_reaction_emoji?: EmojiChoice | null; default_sort_order?: 0 | 1 | null; default_forum_layout?: 0 | 1 | 2 | null; default_tag_setting?: "match_some" | "match_all" | null; flags?: string | number | null; link_previews?: boolean | null; voice_encryption?: "off" | "preferred" | "required" | null; creates_rooms?: boolean | null; name: string };
 
-export type ChannelObject = { id: string; type: number; guild_id: string; name: string; position: number; parent_id: string | null; permission_overwrites: Array<OverwriteObject>; nsfw: boolean; flags: number; topic?: string | null; last_message_id?: string | null; last_pin_timestamp?: string | null; rate_limit_per_user?: number; default_auto_archive_duration?: number; default_thread_rate_limit_per_user?: number; bitrate?: number; user_limit?: number; rtc_region?: string | null; video_quality_mode?: number; available_tags?: Array<TagObject>; default_reaction_emoji?: EmojiChoiceObject | null; default_sort_order?: number | null; default_tag_setting?: "match_some" | "match_all"; default_forum_layout?: number; member_list_id?: string; link_previews?: boolean; voice_encryption?: "off" | "required"; archive?: ChannelArchiveObject; bridged?: boolean };
+export type ChannelObject = { id: string; type: number; guild_id: string; name: string; position: number; parent_id: string | null; permission_overwrites: Array<OverwriteObject>; nsfw: boolean; flags: number; topic?: string | null; last_message_id?: string | null; last_pin_timestamp?: string | null; rate_limit_per_user?: number; default_auto_archive_duration?: number; default_thread_rate_limit_per_user?: number; bitrate?: number; user_limit?: number; rtc_region?: string | null; video_quality_mode?: number; available_tags?: Array<TagObject>; default_reaction_emoji?: EmojiChoiceObject | null; default_sort_order?: number | null; default_tag_setting?: "match_some" | "match_all"; default_forum_layout?: number; member_list_id?: string; link_previews?: boolean; voice_encryption?: "off" | "required"; archive?: ChannelArchiveObject; bridged?: boolean; creates_rooms?: boolean; temporary?: TemporaryChannelObject };
 
-export type ChannelOfNew = { type?: 0 | 2 | 4 | 5 | 13 | 15 | 16 | null; position?: number | null; topic?: string | null; nsfw?: boolean | null; rate_limit_per_user?: number | null; bitrate?: number | null; user_limit?: number | null; parent_id?: string | number | null; permission_overwrites?: Array<OverwriteRequest> | null; rtc_region?: string | null; video_quality_mode?: 1 | 2 | null; default_auto_archive_duration?: 60 | 1440 | 4320 | 10080 | null; default_thread_rate_limit_per_user?: number | null; available_tags?: Array<TagRequest> | null; default_reaction_emoji?: EmojiChoice | null; default_sort_order?: 0 | 1 | null; default_forum_layout?: 0 | 1 | 2 | null; default_tag_setting?: "match_some" | "match_all" | null; flags?: string | number | null; link_previews?: boolean | null; voice_encryption?: "off" | "preferred" | "required" | null; name: string; id?: string | number | null };
+export type ChannelOfNew = { type?: 0 | 2 | 4 | 5 | 13 | 15 | 16 | null; position?: number | null; topic?: string | null; nsfw?: boolean | null; rate_limit_per_user?: number | null; bitrate?: number | null; user_limit?: number | null; parent_id?: string | number | null; permission_overwrites?: Array<OverwriteRequest> | null; rtc_region?: string | null; video_quality_mode?: 1 | 2 | null; default_auto_archive_duration?: 60 | 1440 | 4320 | 10080 | null; default_thread_rate_limit_per_user?: number | null; available_tags?: Array<TagRequest> | null; default_reaction_emoji?: EmojiChoice | null; default_sort_order?: 0 | 1 | null; default_forum_layout?: 0 | 1 | 2 | null; default_tag_setting?: "match_some" | "match_all" | null; flags?: string | number | null; link_previews?: boolean | null; voice_encryption?: "off" | "preferred" | "required" | null; creates_rooms?: boolean | null; name: string; id?: string | number | null };
 
 export type ChannelOverrideObject = { channel_id: string; message_notifications: number; muted: boolean; mute_config: MuteConfig | null; collapsed: boolean; flags: number };
 
 export type ChannelOverridePatch = { message_notifications?: number | null; muted?: boolean | null; mute_config?: MuteConfigPut | null; collapsed?: boolean | null; flags?: number | null };
 
-export type ChannelPatch = { type?: 0 | 2 | 4 | 5 | 13 | 15 | 16 | null; position?: number | null; topic?: string | null; nsfw?: boolean | null; rate_limit_per_user?: number | null; bitrate?: number | null; user_limit?: number | null; parent_id?: string | number | null; permission_overwrites?: Array<OverwriteRequest> | null; rtc_region?: string | null; video_quality_mode?: 1 | 2 | null; default_auto_archive_duration?: 60 | 1440 | 4320 | 10080 | null; default_thread_rate_limit_per_user?: number | null; available_tags?: Array<TagRequest> | null; default_reaction_emoji?: EmojiChoice | null; default_sort_order?: 0 | 1 | null; default_forum_layout?: 0 | 1 | 2 | null; default_tag_setting?: "match_some" | "match_all" | null; flags?: string | number | null; link_previews?: boolean | null; voice_encryption?: "off" | "preferred" | "required" | null; name?: string | null; owner?: string | number; icon?: string | null; archived?: boolean | null; locked?: boolean | null; invitable?: boolean | null; auto_archive_duration?: 60 | 1440 | 4320 | 10080 | null; applied_tags?: Array<string | number> | null; archive_consent?: boolean };
+export type ChannelPatch = { type?: 0 | 2 | 4 | 5 | 13 | 15 | 16 | null; position?: number | null; topic?: string | null; nsfw?: boolean | null; rate_limit_per_user?: number | null; bitrate?: number | null; user_limit?: number | null; parent_id?: string | number | null; permission_overwrites?: Array<OverwriteRequest> | null; rtc_region?: string | null; video_quality_mode?: 1 | 2 | null; default_auto_archive_duration?: 60 | 1440 | 4320 | 10080 | null; default_thread_rate_limit_per_user?: number | null; available_tags?: Array<TagRequest> | null; default_reaction_emoji?: EmojiChoice | null; default_sort_order?: 0 | 1 | null; default_forum_layout?: 0 | 1 | 2 | null; default_tag_setting?: "match_some" | "match_all" | null; flags?: string | number | null; link_previews?: boolean | null; voice_encryption?: "off" | "preferred" | "required" | null; creates_rooms?: boolean | null; name?: string | null; owner?: string | number; icon?: string | null; archived?: boolean | null; locked?: boolean | null; invitable?: boolean | null; auto_archive_duration?: 60 | 1440 | 4320 | 10080 | null; applied_tags?: Array<string | number> | null; archive_consent?: boolean };
 
 export type ChannelPosition = { id?: string | number | null; position?: number | null; parent_id?: string | number | null; lock_permissions?: boolean | null };
 
@@ -312,7 +316,7 @@ export type EndedSessionQuestion = { token: string };
 
 export type EntityMetadata = { location?: string | null };
 
-export type Error = { message: string; code: 0 | 10002 | 10003 | 10004 | 10005 | 10006 | 10007 | 10008 | 10009 | 10011 | 10013 | 10014 | 10015 | 10026 | 10029 | 10031 | 10057 | 10060 | 10061 | 10062 | 10063 | 10065 | 10066 | 10067 | 10070 | 10097 | 10129 | 20001 | 20002 | 20013 | 20016 | 20024 | 30001 | 30002 | 30003 | 30004 | 30005 | 30007 | 30008 | 30010 | 30013 | 30016 | 30018 | 30019 | 30031 | 30032 | 30033 | 30034 | 30038 | 30039 | 30045 | 30047 | 30058 | 30060 | 40005 | 40006 | 40007 | 40011 | 40032 | 40033 | 40060 | 40061 | 40067 | 40069 | 50001 | 50002 | 50003 | 50004 | 50005 | 50006 | 50007 | 50008 | 50009 | 50013 | 50014 | 50020 | 50021 | 50024 | 50025 | 50026 | 50027 | 50028 | 50033 | 50034 | 50035 | 50041 | 50045 | 50055 | 50068 | 50074 | 50081 | 50083 | 50109 | 50142 | 50159 | 50160 | 50161 | 50162 | 50167 | 50168 | 50173 | 60001 | 60002 | 60003 | 60008 | 60011 | 80000 | 80002 | 80003 | 80004 | 80006 | 80007 | 90001 | 110000 | 130000 | 150006 | 160002 | 160004 | 160005 | 160006 | 160011 | 160014 | 180000 | 200000 | 200001 | 220001 | 220002 | 220003 | 350000 | 500000 | 520001 | 520003 | 520006 | 990001 | 990002 | 990003 | 990004 | 990005 | 990020 | 990021 | 990022 | 990050 | 990051 | 990052 | 990053 | 990101 | 990102 | 990201 | 990202 | 990203 | 990204 | 990205 | 990206 | 990207 | 990208 | 990401 | 990402 | 990403 | 990404; errors?: FormErrors };
+export type Error = { message: string; code: 0 | 10002 | 10003 | 10004 | 10005 | 10006 | 10007 | 10008 | 10009 | 10011 | 10013 | 10014 | 10015 | 10026 | 10029 | 10031 | 10057 | 10060 | 10061 | 10062 | 10063 | 10065 | 10066 | 10067 | 10070 | 10097 | 10129 | 20001 | 20002 | 20013 | 20016 | 20024 | 30001 | 30002 | 30003 | 30004 | 30005 | 30007 | 30008 | 30010 | 30013 | 30016 | 30018 | 30019 | 30031 | 30032 | 30033 | 30034 | 30038 | 30039 | 30045 | 30047 | 30058 | 30060 | 40005 | 40006 | 40007 | 40011 | 40032 | 40033 | 40060 | 40061 | 40067 | 40069 | 50001 | 50002 | 50003 | 50004 | 50005 | 50006 | 50007 | 50008 | 50009 | 50013 | 50014 | 50020 | 50021 | 50024 | 50025 | 50026 | 50027 | 50028 | 50033 | 50034 | 50035 | 50041 | 50045 | 50055 | 50068 | 50074 | 50081 | 50083 | 50109 | 50142 | 50159 | 50160 | 50161 | 50162 | 50167 | 50168 | 50173 | 60001 | 60002 | 60003 | 60008 | 60011 | 80000 | 80002 | 80003 | 80004 | 80006 | 80007 | 90001 | 110000 | 130000 | 150006 | 160002 | 160004 | 160005 | 160006 | 160011 | 160014 | 180000 | 200000 | 200001 | 220001 | 220002 | 220003 | 350000 | 500000 | 520001 | 520003 | 520006 | 990001 | 990002 | 990003 | 990004 | 990005 | 990020 | 990021 | 990022 | 990050 | 990051 | 990052 | 990053 | 990101 | 990102 | 990201 | 990202 | 990203 | 990204 | 990205 | 990206 | 990207 | 990208 | 990401 | 990402 | 990403 | 990404 | 990601 | 990651 | 990652 | 990901; errors?: FormErrors };
 
 export type EventCreate = { description?: string | null; image?: string | null; scheduled_end_time?: string | null; privacy_level?: 2; channel_id?: string | number | null; entity_metadata?: EntityMetadata | null; recurrence_rule?: RecurrenceForm | null; name: string; scheduled_start_time: string; entity_type: 1 | 2 | 3 };
 
@@ -325,6 +329,18 @@ export type ExceptionObject = { event_id: string; event_exception_id: string; sc
 export type ExceptionPatch = { scheduled_start_time?: string | null; scheduled_end_time?: string | null; is_canceled?: boolean | null };
 
 export type Failure = { user_id: string; code: number; message: string };
+
+export type FeedAddress = { url: string };
+
+export type FeedCreate = { url: string; name?: string | null; role_id?: string | number | null; tag_id?: string | number | null };
+
+export type FeedEntryObject = { title: string; summary: string; published_at: string | null };
+
+export type FeedObject = { id: string; channel_id: string; name: string; avatar: string | null; role_id: string | null; tag_id: string | null; host: string; url: string | null; checked_at: string | null; problem: string | null; paused: boolean; mention_denied: boolean };
+
+export type FeedPatch = { name?: string; channel_id?: string | number; role_id?: string | number | null; tag_id?: string | number | null };
+
+export type FeedPreviewObject = { problem: "disabled" | "invalid_url" | "blocked" | "unreachable" | "certificate" | "forbidden" | "not_found" | "gone" | "busy" | "server_error" | "no_feed" | "too_large" | "too_complex" | "url_lost" | "tag_required" | "rejected" | null; name: string | null; entry: FeedEntryObject | null };
 
 export type FieldForm = { field_type: "TERMS" | "TEXT_INPUT" | "PARAGRAPH" | "MULTIPLE_CHOICE"; label: string; description?: string | null; required?: boolean | null; placeholder?: string | null; values?: Array<string> | null; choices?: Array<string> | null };
 
@@ -347,6 +363,10 @@ export type FormErrors = { _errors?: Array<{ code: string; message: string }> };
 export type FormerNameObject = { name: string; until: string };
 
 export type ForwardedObject = { type: number; content: string; timestamp: string; edited_timestamp: string | null; mentions: Array<UserObject>; mention_roles: Array<string>; embeds: Array<EmbedObject>; flags: number; attachments: Array<AttachmentObject>; components: unknown; sticker_items?: Array<StickerItemObject> };
+
+export type FoundMemberObject = { guild_id: string; member: MemberObject };
+
+export type FoundMembersObject = { members: Array<FoundMemberObject>; unavailable_ids: Array<string> };
 
 export type FoundMessageObject = { id: string; type: number; channel_id: string; author: UserObject; content: string; timestamp: string; edited_timestamp: string | null; tts: boolean; mention_everyone: boolean; mentions: Array<UserObject>; mention_roles: Array<string>; embeds: Array<EmbedObject>; flags: number; attachments: Array<AttachmentObject>; components: unknown; pinned: boolean; reactions?: Array<ReactionObject>; sticker_items?: Array<StickerItemObject>; nonce?: string | number; message_reference?: MessageReferenceObject; referenced_message?: MessageObject | null; guild_id?: string; member?: PartialMemberObject; channel_type?: number; thread?: ThreadObject; call?: CallRecordObject; webhook_id?: string; application_id?: string; interaction_metadata?: MetadataObject; interaction?: MessageInteractionObject; poll?: PollObject; message_snapshots?: Array<SnapshotObject>; bridge?: string; keeps_unread?: boolean; hit: boolean };
 
@@ -410,6 +430,8 @@ export type GreetingForm = { message: string };
 
 export type GreetingObject = { author_ids: Array<string>; message: string };
 
+export type GreetingPut = { text: string; channel_id?: string | number | null };
+
 export type GroupOption = { label: string | number; value: string | number; description?: string | null; default?: boolean | null };
 
 export type GuideEntryForm = { channel_id: string | number; title: string; description?: string | null; emoji?: EmojiForm | null; action_type?: 0 | 1 | null };
@@ -435,6 +457,8 @@ export type GuildExportCreate = { password?: string | null };
 export type GuildExportObject = { id: string; status: "running" | "failed" | "completed"; created_at: string; expires_at: string; messages: number; files: number; progress: number; size_bytes: number | null; download_url: string | null; wait_s: number };
 
 export type GuildFolder = { guild_ids: Array<string | number>; id?: number | null; name?: string | null; color?: number | null };
+
+export type GuildGreetingObject = { text: string; channel_id: string | null; sender_id: string | null; paused: "no_destination" | "sender_gone" | "sender_restricts_dms" | null };
 
 export type GuildObject = { id: string; name: string; owner_id: string; icon: string | null; description: string | null; afk_channel_id: string | null; afk_timeout: number; system_channel_id: string | null; system_channel_flags: number; rules_channel_id: string | null; verification_level: number; default_message_notifications: number; explicit_content_filter: number; preferred_locale: string; mfa_level: number; nsfw_level: number; nsfw: boolean; roles: Array<RoleObject>; emojis: Array<EmojiObject>; stickers: Array<StickerObject>; features: Array<string>; public_updates_channel_id: string | null; safety_alerts_channel_id: string | null; premium_progress_bar_enabled: boolean; splash: string | null; discovery_splash: string | null; banner: string | null; home_header: string | null; application_id: null; region: string; widget_enabled: boolean; widget_channel_id: string | null; max_presences: null; max_members: number; max_video_channel_users: number; max_stage_video_channel_users: number; vanity_url_code: string | null; premium_tier: number; premium_subscription_count: number; incidents_data: IncidentsObject | null; approximate_member_count?: number; approximate_presence_count?: number };
 
@@ -558,11 +582,15 @@ export type MentionableSelect = { id?: number | null; custom_id: string; placeho
 
 export type MenuActionItem = { id?: number | null; label: string; style?: 1 | 2 | 3 | null; description?: string | null; emoji?: ComponentEmoji | null; custom_id?: string | null; url?: string | null; disabled?: boolean | null; type: 26 };
 
+export type MenuOptionForm = { role_id: string | number; emoji?: ComponentEmoji | null; label?: string | null };
+
+export type MenuOptionObject = { role_id: string; emoji: ReactionEmojiObject | null; label: string; problem: "author_left" | "author_not_allowed" | "role_unknown" | "role_too_high" | "role_too_powerful" | null };
+
 export type MessageAnswer = { data?: WebhookExecute | null; type: 4 };
 
 export type MessageCount = { count: number; capped: boolean };
 
-export type MessageCreate = { content?: string | null; embeds?: Array<Embed> | null; allowed_mentions?: AllowedMentions | null; flags?: string | number | null; attachments?: Array<AttachmentRequest> | null; components?: Array<ActionRow | Section | TextDisplay | MediaGallery | FileDisplay | Separator | Container> | null; sticker_ids?: Array<string | number> | null; poll?: PollCreate | null; nonce?: string | number | null; enforce_nonce?: boolean | null; tts?: boolean | null; message_reference?: ReferenceRequest | null; shared_client_theme?: unknown; last_read_id?: string | number | null; archive_consent?: boolean; bridge_consent?: boolean; first_attempt_ms?: number | null };
+export type MessageCreate = { content?: string | null; embeds?: Array<Embed> | null; allowed_mentions?: AllowedMentions | null; flags?: string | number | null; attachments?: Array<AttachmentRequest> | null; components?: Array<ActionRow | Section | TextDisplay | MediaGallery | FileDisplay | Separator | Container> | null; sticker_ids?: Array<string | number> | null; poll?: PollCreate | null; nonce?: string | number | null; enforce_nonce?: boolean | null; tts?: boolean | null; message_reference?: ReferenceRequest | null; shared_client_theme?: unknown; last_read_id?: string | number | null; archive_consent?: boolean; bridge_consent?: boolean; first_attempt_ms?: number | null; written_after_id?: string | number | null };
 
 export type MessageEdit = { content?: string | null; embeds?: Array<Embed> | null; allowed_mentions?: AllowedMentions | null; flags?: string | number | null; attachments?: Array<AttachmentRequest> | null; components?: Array<ActionRow | Section | TextDisplay | MediaGallery | FileDisplay | Separator | Container> | null; sticker_ids?: Array<string | number> | null; archive_consent?: boolean };
 
@@ -624,7 +652,7 @@ export type MyUserPatch = { username?: string; global_name?: string | null; bio?
 
 export type NewcomerObject = { ticket: string; mode: string; username: string; global_name: string | null };
 
-export type NotReady = { message: string; code: 0 | 10002 | 10003 | 10004 | 10005 | 10006 | 10007 | 10008 | 10009 | 10011 | 10013 | 10014 | 10015 | 10026 | 10029 | 10031 | 10057 | 10060 | 10061 | 10062 | 10063 | 10065 | 10066 | 10067 | 10070 | 10097 | 10129 | 20001 | 20002 | 20013 | 20016 | 20024 | 30001 | 30002 | 30003 | 30004 | 30005 | 30007 | 30008 | 30010 | 30013 | 30016 | 30018 | 30019 | 30031 | 30032 | 30033 | 30034 | 30038 | 30039 | 30045 | 30047 | 30058 | 30060 | 40005 | 40006 | 40007 | 40011 | 40032 | 40033 | 40060 | 40061 | 40067 | 40069 | 50001 | 50002 | 50003 | 50004 | 50005 | 50006 | 50007 | 50008 | 50009 | 50013 | 50014 | 50020 | 50021 | 50024 | 50025 | 50026 | 50027 | 50028 | 50033 | 50034 | 50035 | 50041 | 50045 | 50055 | 50068 | 50074 | 50081 | 50083 | 50109 | 50142 | 50159 | 50160 | 50161 | 50162 | 50167 | 50168 | 50173 | 60001 | 60002 | 60003 | 60008 | 60011 | 80000 | 80002 | 80003 | 80004 | 80006 | 80007 | 90001 | 110000 | 130000 | 150006 | 160002 | 160004 | 160005 | 160006 | 160011 | 160014 | 180000 | 200000 | 200001 | 220001 | 220002 | 220003 | 350000 | 500000 | 520001 | 520003 | 520006 | 990001 | 990002 | 990003 | 990004 | 990005 | 990020 | 990021 | 990022 | 990050 | 990051 | 990052 | 990053 | 990101 | 990102 | 990201 | 990202 | 990203 | 990204 | 990205 | 990206 | 990207 | 990208 | 990401 | 990402 | 990403 | 990404; documents_indexed: number; retry_after: number };
+export type NotReady = { message: string; code: 0 | 10002 | 10003 | 10004 | 10005 | 10006 | 10007 | 10008 | 10009 | 10011 | 10013 | 10014 | 10015 | 10026 | 10029 | 10031 | 10057 | 10060 | 10061 | 10062 | 10063 | 10065 | 10066 | 10067 | 10070 | 10097 | 10129 | 20001 | 20002 | 20013 | 20016 | 20024 | 30001 | 30002 | 30003 | 30004 | 30005 | 30007 | 30008 | 30010 | 30013 | 30016 | 30018 | 30019 | 30031 | 30032 | 30033 | 30034 | 30038 | 30039 | 30045 | 30047 | 30058 | 30060 | 40005 | 40006 | 40007 | 40011 | 40032 | 40033 | 40060 | 40061 | 40067 | 40069 | 50001 | 50002 | 50003 | 50004 | 50005 | 50006 | 50007 | 50008 | 50009 | 50013 | 50014 | 50020 | 50021 | 50024 | 50025 | 50026 | 50027 | 50028 | 50033 | 50034 | 50035 | 50041 | 50045 | 50055 | 50068 | 50074 | 50081 | 50083 | 50109 | 50142 | 50159 | 50160 | 50161 | 50162 | 50167 | 50168 | 50173 | 60001 | 60002 | 60003 | 60008 | 60011 | 80000 | 80002 | 80003 | 80004 | 80006 | 80007 | 90001 | 110000 | 130000 | 150006 | 160002 | 160004 | 160005 | 160006 | 160011 | 160014 | 180000 | 200000 | 200001 | 220001 | 220002 | 220003 | 350000 | 500000 | 520001 | 520003 | 520006 | 990001 | 990002 | 990003 | 990004 | 990005 | 990020 | 990021 | 990022 | 990050 | 990051 | 990052 | 990053 | 990101 | 990102 | 990201 | 990202 | 990203 | 990204 | 990205 | 990206 | 990207 | 990208 | 990401 | 990402 | 990403 | 990404 | 990601 | 990651 | 990652 | 990901; documents_indexed: number; retry_after: number };
 
 export type NoteCreate = { content: string };
 
@@ -726,9 +754,15 @@ export type PollResultsObject = { answer_counts: Array<AnswerCountObject>; is_fi
 
 export type PostObject = { id: string; type: number; guild_id: string; parent_id: string; owner_id: string; name: string; flags: number; last_message_id: string | null; rate_limit_per_user: number; thread_metadata: ThreadMetadataObject; message_count: number; total_message_sent: number; member_count: number; last_pin_timestamp?: string; applied_tags?: Array<string>; member?: ThreadMemberObject; newly_created?: boolean; message: MessageObject };
 
-export type PreferencesObject = { keywords: Array<string>; delay_s: number; quiet_hours: Array<QuietHours>; time_zone: string; allowed_user_ids: Array<string>; show_text: boolean; mail: "hourly" | "daily" | "never" };
+export type PreferencesObject = { keywords: Array<string>; delay_s: number; quiet_hours: Array<QuietHours>; time_zone: string; allowed_user_ids: Array<string>; show_text: boolean; mail: "hourly" | "daily" | "never"; automatic_time_zone: boolean };
 
-export type PreferencesPatch = { keywords?: Array<string>; delay_s?: number; quiet_hours?: Array<QuietHours>; time_zone?: string; allowed_user_ids?: Array<string | number>; show_text?: boolean; mail?: "hourly" | "daily" | "never" };
+export type PreferencesPatch = { keywords?: Array<string>; delay_s?: number; quiet_hours?: Array<QuietHours>; time_zone?: string; allowed_user_ids?: Array<string | number>; show_text?: boolean; mail?: "hourly" | "daily" | "never"; automatic_time_zone?: boolean };
+
+export type PreviewObject = { channel_id: string; message: MessageObject | null; total: MessageCount | null; unavailable: boolean };
+
+export type PreviewRequest = { channel_id: string | number; after?: string | number | null };
+
+export type PreviewsForm = { channels: Array<PreviewRequest> };
 
 export type PrivateChannelCreate = { recipient_id?: string | number | null; recipients?: Array<string | number> | null; access_tokens?: Array<string> | null; nicks?: { [key: string]: string | null } | null };
 
@@ -812,11 +846,15 @@ export type RelationshipPatch = { nickname?: string | null };
 
 export type RelationshipPut = { type?: 1 | 2 | null };
 
+export type RemoteActivity = { name: string; type?: 0 | 2 | 3 | 5; details?: string; state?: string; started_at_ms?: number | null };
+
+export type RemoteActivityForm = { token: string; activity?: RemoteActivity | null };
+
 export type RemoteCodeForm = { origin?: string | null };
 
 export type RemoteCodeObject = { id: string; code: string; url: string; qr_code: string; expires_in: number };
 
-export type RemotePairForm = { code: string; name: string; mobile?: boolean };
+export type RemotePairForm = { code: string; name: string; mobile?: boolean; sets_activity?: boolean };
 
 export type RemoteReceiptObject = { time_ms: number; on_time: boolean };
 
@@ -869,6 +907,10 @@ export type RoleColors = { primary_color?: number | null; secondary_color?: numb
 export type RoleColorsObject = { primary_color: number; secondary_color: number | null; tertiary_color: number | null };
 
 export type RoleCreate = { name?: string | null; permissions?: string | number | null; color?: number | null; colors?: RoleColors | null; hoist?: boolean | null; mentionable?: boolean | null; unicode_emoji?: string | null; icon?: string | null };
+
+export type RoleMenuObject = { message_id: string; channel_id: string; author_id: string | null; style: "buttons" | "reactions"; single_select: boolean; options: Array<MenuOptionObject>; problem: "message_deleted" | "controls_missing" | null };
+
+export type RoleMenuPut = { options: Array<MenuOptionForm>; style?: "buttons" | "reactions"; single_select?: boolean };
 
 export type RoleMove = { target_id: string | number };
 
@@ -1022,7 +1064,7 @@ export type TargetsJobObject = { status: number; total_users: number; processed_
 
 export type TargetsPut = { target_users_file?: string | null };
 
-export type TemplateChannel = { id: number; type: number; name: string; position: number; topic: string | null; bitrate: number; user_limit: number; nsfw: boolean; rate_limit_per_user: number; parent_id: string | null; permission_overwrites: Array<OverwriteObject>; default_auto_archive_duration: number | null; default_thread_rate_limit_per_user: number | null; available_tags: Array<TemplateTag> | null; default_reaction_emoji: TemplateEmoji | null; default_sort_order: number | null; default_forum_layout: number | null; default_tag_setting: string | null; template: string; theme_color: null; exact_type?: number; link_previews?: boolean; flags?: number; voice_encryption?: string };
+export type TemplateChannel = { id: number; type: number; name: string; position: number; topic: string | null; bitrate: number; user_limit: number; nsfw: boolean; rate_limit_per_user: number; parent_id: string | null; permission_overwrites: Array<OverwriteObject>; default_auto_archive_duration: number | null; default_thread_rate_limit_per_user: number | null; available_tags: Array<TemplateTag> | null; default_reaction_emoji: TemplateEmoji | null; default_sort_order: number | null; default_forum_layout: number | null; default_tag_setting: string | null; template: string; theme_color: null; exact_type?: number; link_previews?: boolean; flags?: number; voice_encryption?: string; creates_rooms?: boolean };
 
 export type TemplateCreate = { name: string; description?: string | null };
 
@@ -1039,6 +1081,10 @@ export type TemplateRole = { id: number; name: string; permissions: string; colo
 export type TemplateTag = { id: number; name: string; emoji_name: string | null; moderated: boolean; emoji_id: null };
 
 export type TemplateUse = { name: string; icon?: string | null };
+
+export type TemporaryChannelObject = { lobby_id: string; creator_id: string | null; locked: boolean; guest_ids: Array<string>; moderated_fields: Array<string> };
+
+export type TemporaryChannelPatch = { name?: string; user_limit?: number; locked?: boolean; guest_ids?: Array<string | number> };
 
 export type TextDisplay = { id?: number | null; content: string; type: 10 };
 
@@ -1106,7 +1152,7 @@ export type UserObject = { id: string; username: string; global_name: string | n
 
 export type UserSelect = { id?: number | null; custom_id: string; placeholder?: string | null; min_values?: number | null; max_values?: number | null; disabled?: boolean | null; required?: boolean | null; default_values?: Array<DefaultValue> | null; type: 5 };
 
-export type UserSettingsPatch = { afk_timeout?: number; allow_accessibility_detection?: boolean; animate_emoji?: boolean; animate_stickers?: number; contact_sync_enabled?: boolean; convert_emoticons?: boolean; custom_status?: CustomStatus | null; default_guilds_restricted?: boolean; detect_platform_accounts?: boolean; developer_mode?: boolean; disable_games_tab?: boolean; enable_tts_command?: boolean; explicit_content_filter?: number; favorite_channels?: Array<string | number>; friend_discovery_flags?: number; friend_source_flags?: FriendSources | null; gif_auto_play?: boolean; gif_consent?: "" | "KLIPY" | "GIPHY"; guild_checklists?: Array<string | number>; guild_folders?: Array<GuildFolder>; guild_positions?: Array<string | number>; inline_attachment_media?: boolean; inline_embed_media?: boolean; locale?: string; locale_confirmed?: boolean; message_display_compact?: boolean; native_phone_integration_enabled?: boolean; passwordless?: boolean; render_embeds?: boolean; render_reactions?: boolean; restricted_guilds?: Array<string | number>; show_current_game?: boolean; status?: "online" | "idle" | "dnd" | "invisible"; stream_notifications_enabled?: boolean; theme?: "dark" | "light"; timezone_offset?: number; view_nsfw_commands?: boolean; view_nsfw_guilds?: boolean };
+export type UserSettingsPatch = { afk_timeout?: number; allow_accessibility_detection?: boolean; animate_emoji?: boolean; animate_stickers?: number; contact_sync_enabled?: boolean; convert_emoticons?: boolean; custom_status?: CustomStatus | null; default_guilds_restricted?: boolean; detect_platform_accounts?: boolean; developer_mode?: boolean; disable_games_tab?: boolean; enable_tts_command?: boolean; explicit_content_filter?: number; favorite_channels?: Array<string | number>; favorite_emojis?: Array<string>; friend_discovery_flags?: number; friend_source_flags?: FriendSources | null; gif_auto_play?: boolean; gif_consent?: "" | "KLIPY" | "GIPHY"; guild_checklists?: Array<string | number>; guild_folders?: Array<GuildFolder>; guild_positions?: Array<string | number>; inline_attachment_media?: boolean; inline_embed_media?: boolean; last_channel_id?: string | number | null; locale?: string; locale_confirmed?: boolean; message_display_compact?: boolean; native_phone_integration_enabled?: boolean; passwordless?: boolean; render_embeds?: boolean; render_reactions?: boolean; restricted_guilds?: Array<string | number>; show_current_game?: boolean; status?: "online" | "idle" | "dnd" | "invisible"; stream_notifications_enabled?: boolean; theme?: "dark" | "light"; timezone_offset?: number; view_nsfw_commands?: boolean; view_nsfw_guilds?: boolean };
 
 export type VanityObject = { code: string | null; uses: number };
 
@@ -1132,7 +1178,7 @@ export type VoicePatch = { channel_id?: string | number | null; suppress?: boole
 
 export type VoiceRegionObject = { id: string; name: string; optimal: boolean; deprecated: boolean; custom: boolean };
 
-export type VoiceRemoteObject = { id: string; name: string; created_at: string; auth_session_id_hash: string; mobile: boolean };
+export type VoiceRemoteObject = { id: string; name: string; created_at: string; auth_session_id_hash: string; mobile: boolean; sets_activity: boolean };
 
 export type VoiceStateObject = { channel_id: string | null; user_id: string; session_id: string; deaf: boolean; mute: boolean; self_deaf: boolean; self_mute: boolean; self_stream: boolean; self_video: boolean; suppress: boolean; request_to_speak_timestamp: string | null; guild_id?: string | null; member?: MemberObject };
 
@@ -1142,7 +1188,7 @@ export type Vote = { answer_ids: Array<number> };
 
 export type VotersObject = { users: Array<UserObject> };
 
-export type Wait = { message: string; code: 0 | 10002 | 10003 | 10004 | 10005 | 10006 | 10007 | 10008 | 10009 | 10011 | 10013 | 10014 | 10015 | 10026 | 10029 | 10031 | 10057 | 10060 | 10061 | 10062 | 10063 | 10065 | 10066 | 10067 | 10070 | 10097 | 10129 | 20001 | 20002 | 20013 | 20016 | 20024 | 30001 | 30002 | 30003 | 30004 | 30005 | 30007 | 30008 | 30010 | 30013 | 30016 | 30018 | 30019 | 30031 | 30032 | 30033 | 30034 | 30038 | 30039 | 30045 | 30047 | 30058 | 30060 | 40005 | 40006 | 40007 | 40011 | 40032 | 40033 | 40060 | 40061 | 40067 | 40069 | 50001 | 50002 | 50003 | 50004 | 50005 | 50006 | 50007 | 50008 | 50009 | 50013 | 50014 | 50020 | 50021 | 50024 | 50025 | 50026 | 50027 | 50028 | 50033 | 50034 | 50035 | 50041 | 50045 | 50055 | 50068 | 50074 | 50081 | 50083 | 50109 | 50142 | 50159 | 50160 | 50161 | 50162 | 50167 | 50168 | 50173 | 60001 | 60002 | 60003 | 60008 | 60011 | 80000 | 80002 | 80003 | 80004 | 80006 | 80007 | 90001 | 110000 | 130000 | 150006 | 160002 | 160004 | 160005 | 160006 | 160011 | 160014 | 180000 | 200000 | 200001 | 220001 | 220002 | 220003 | 350000 | 500000 | 520001 | 520003 | 520006 | 990001 | 990002 | 990003 | 990004 | 990005 | 990020 | 990021 | 990022 | 990050 | 990051 | 990052 | 990053 | 990101 | 990102 | 990201 | 990202 | 990203 | 990204 | 990205 | 990206 | 990207 | 990208 | 990401 | 990402 | 990403 | 990404; retry_after: number; global: boolean };
+export type Wait = { message: string; code: 0 | 10002 | 10003 | 10004 | 10005 | 10006 | 10007 | 10008 | 10009 | 10011 | 10013 | 10014 | 10015 | 10026 | 10029 | 10031 | 10057 | 10060 | 10061 | 10062 | 10063 | 10065 | 10066 | 10067 | 10070 | 10097 | 10129 | 20001 | 20002 | 20013 | 20016 | 20024 | 30001 | 30002 | 30003 | 30004 | 30005 | 30007 | 30008 | 30010 | 30013 | 30016 | 30018 | 30019 | 30031 | 30032 | 30033 | 30034 | 30038 | 30039 | 30045 | 30047 | 30058 | 30060 | 40005 | 40006 | 40007 | 40011 | 40032 | 40033 | 40060 | 40061 | 40067 | 40069 | 50001 | 50002 | 50003 | 50004 | 50005 | 50006 | 50007 | 50008 | 50009 | 50013 | 50014 | 50020 | 50021 | 50024 | 50025 | 50026 | 50027 | 50028 | 50033 | 50034 | 50035 | 50041 | 50045 | 50055 | 50068 | 50074 | 50081 | 50083 | 50109 | 50142 | 50159 | 50160 | 50161 | 50162 | 50167 | 50168 | 50173 | 60001 | 60002 | 60003 | 60008 | 60011 | 80000 | 80002 | 80003 | 80004 | 80006 | 80007 | 90001 | 110000 | 130000 | 150006 | 160002 | 160004 | 160005 | 160006 | 160011 | 160014 | 180000 | 200000 | 200001 | 220001 | 220002 | 220003 | 350000 | 500000 | 520001 | 520003 | 520006 | 990001 | 990002 | 990003 | 990004 | 990005 | 990020 | 990021 | 990022 | 990050 | 990051 | 990052 | 990053 | 990101 | 990102 | 990201 | 990202 | 990203 | 990204 | 990205 | 990206 | 990207 | 990208 | 990401 | 990402 | 990403 | 990404 | 990601 | 990651 | 990652 | 990901; retry_after: number; global: boolean };
 
 export type WaysInObject = { password: boolean; passkeys: Array<PasskeyObject>; identities: Array<IdentityObject>; operator_resets?: Array<OperatorResetObject>; recovery_key: boolean; recovery_key_created_at?: string };
 
@@ -1158,7 +1204,7 @@ export type WebhookExecute = { content?: string | null; embeds?: Array<Embed> | 
 
 export type WebhookLook = { name?: string; avatar?: string | null };
 
-export type WebhookObject = { id: string; type: number; guild_id: string; channel_id: string; name: string; avatar: string | null; application_id: string | null; user?: UserObject; token?: string; url?: string; last_used_at?: string | null; paused?: boolean; source_guild?: SourceGuildObject; source_channel?: SourceChannelObject };
+export type WebhookObject = { id: string; type: number; guild_id: string; channel_id: string; name: string; avatar: string | null; application_id: string | null; user?: UserObject; token?: string; url?: string; last_used_at?: string | null; paused?: boolean; source_guild?: SourceGuildObject; source_channel?: SourceChannelObject; feed?: boolean };
 
 export type WebhookPatch = { name?: string; avatar?: string | null; channel_id?: string | number | null };
 
@@ -1274,6 +1320,7 @@ export type EventName =
   | "NOTIFICATION_PREFERENCES_UPDATE"
   | "PRESENCE_UPDATE"
   | "RECENT_MENTION_DELETE"
+  | "RECENT_MENTION_RESTORE"
   | "RELATIONSHIP_ADD"
   | "RELATIONSHIP_REMOVE"
   | "RELATIONSHIP_UPDATE"
@@ -1311,7 +1358,7 @@ export type EventName =
   | "VOICE_STATE_UPDATE"
   | "WEBHOOKS_UPDATE";
 
-export const CHANNEL_SETTINGS = ["topic", "nsfw", "rate_limit_per_user", "bitrate", "user_limit", "rtc_region", "video_quality_mode", "voice_encryption", "default_auto_archive_duration", "default_thread_rate_limit_per_user", "link_previews", "default_sort_order", "default_forum_layout", "default_tag_setting"] as const;
+export const CHANNEL_SETTINGS = ["topic", "nsfw", "rate_limit_per_user", "bitrate", "user_limit", "rtc_region", "video_quality_mode", "voice_encryption", "creates_rooms", "default_auto_archive_duration", "default_thread_rate_limit_per_user", "link_previews", "default_sort_order", "default_forum_layout", "default_tag_setting"] as const;
 
 export const GUILD_SETTINGS = ["verification_level", "default_message_notifications", "explicit_content_filter", "preferred_locale", "afk_timeout", "system_channel_flags", "premium_progress_bar_enabled"] as const;
 
@@ -1373,6 +1420,7 @@ export const MAX_CHANNELS = 30013;
 export const MAX_COMMANDS = 30032;
 export const MAX_DAILY_COMMANDS = 30034;
 export const MAX_EMOJIS = 30008;
+export const MAX_FEEDS = 990901;
 export const MAX_FRIENDS = 30002;
 export const MAX_GUILDS = 30001;
 export const MAX_GUILD_WEBHOOKS = 30058;
@@ -1388,6 +1436,7 @@ export const MAX_SCHEDULED_EVENTS = 30038;
 export const MAX_SOUNDS = 30045;
 export const MAX_STICKERS = 30039;
 export const MAX_THREAD_MEMBERS = 30033;
+export const MAX_VOICE_ROOMS = 990601;
 export const MAX_WEBHOOKS = 30007;
 export const MESSAGE_BLOCKED = 200000;
 export const MESSAGE_TOO_OLD = 50034;
@@ -1422,6 +1471,7 @@ export const POLL_STAYS = 520003;
 export const PROOF_NEEDED = 990003;
 export const REACTION_BLOCKED = 90001;
 export const REGISTRATION_CLOSED = 20024;
+export const ROLE_UNAVAILABLE = 990651;
 export const SLOWMODE = 20016;
 export const SSO_GROUP_REQUIRED = 990022;
 export const SSO_REQUIRED = 990021;
@@ -1436,6 +1486,7 @@ export const THREAD_LOCKED = 160005;
 export const THREAD_NAME_AND_ID = 220002;
 export const TITLE_BLOCKED = 200001;
 export const TOO_MANY_FAVORITE_GIFS = 990207;
+export const TOO_MANY_ROLE_MENUS = 990652;
 export const TOO_MANY_VOICE_REMOTES = 990052;
 export const UNKNOWN_APPLICATION = 10002;
 export const UNKNOWN_APPLICATION_COMMAND = 10063;

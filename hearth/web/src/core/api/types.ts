@@ -96,6 +96,8 @@ export interface Channel extends ThreadFields, Omit<ChannelSettings, keyof Threa
   archive?: { apps: boolean; invite: boolean };
   /** Whether its messages also go to Discord. */
   bridged?: boolean;
+  /** Present in a voice room. */
+  temporary?: { lobby_id: Id; creator_id: Id | null; locked: boolean; guest_ids: Id[]; moderated_fields: string[] };
   /** IDs of the other people in a DM or group. */
   recipient_ids?: Id[];
   owner_id?: Id;
@@ -334,6 +336,8 @@ export type Status = "online" | "idle" | "dnd" | "offline";
 export interface Activity {
   type: number;
   name?: string;
+  details?: string;
+  timestamps?: { start: number };
   state?: string | null;
   emoji?: { id?: Id | null; name: string | null; animated?: boolean } | null;
 }

@@ -1,5 +1,6 @@
 // Scheduled events: their types, and the rules of repetition that the form offers.
 import type { Id, User } from "../api/types.ts";
+import { timeZone } from "../time/time.ts";
 
 export const Where = { STAGE: 1, VOICE: 2, ELSEWHERE: 3 } as const;
 export const Status = { SCHEDULED: 1, ACTIVE: 2, COMPLETED: 3, CANCELED: 4 } as const;
@@ -53,8 +54,6 @@ export const RHYTHMS = ["never", "daily", "weekdays", "weekly", "fortnightly", "
 export type Rhythm = (typeof RHYTHMS)[number] | "custom";
 
 const WEEKDAYS = [0, 1, 2, 3, 4];
-
-export const timeZone = (): string => new Intl.DateTimeFormat().resolvedOptions().timeZone;
 
 /** Return the number of a day among the same weekdays of its month: 2 for the second Monday. */
 export const nthOf = (day: Date): number => Math.ceil(day.getDate() / 7);

@@ -31,7 +31,7 @@ const EVERYWHERE = {
 };
 
 /** Commands of the message that has the focus. */
-export const MESSAGE = { edit: "e", reply: "r", forward: "f", thread: "t", pin: "p", unread: "u", save: "s", react: "+", remove: "delete" };
+export const MESSAGE = { edit: "e", reply: "r", forward: "f", thread: "t", pin: "p", unread: "u", save: "s", select: "x", react: "+", remove: "delete" };
 
 export const DEFAULTS = { ...EVERYWHERE, ...MESSAGE };
 export type Command = keyof typeof DEFAULTS;

@@ -2,6 +2,7 @@
 import { language, locale, translationFailed } from "../../i18n/index.ts";
 import { markup } from "../../i18n/markup.ts";
 import { time as text } from "../../i18n/time.ts";
+import { deviceNow } from "./serverClock.ts";
 
 export type DateOrder = "dmy" | "mdy" | "ymd";
 
@@ -28,10 +29,14 @@ export function followFormats(formats: () => Formats): void {
   chosen = formats;
 }
 
+/** Return the name of the device's time zone. */
+export const timeZone = (): string => new Intl.DateTimeFormat().resolvedOptions().timeZone;
+
 const cache = new Map<string, Intl.DateTimeFormat>();
 
 function cached(tag: string, options?: Options): Intl.DateTimeFormat {
-  const key = tag + JSON.stringify(options);
+  // A formatter keeps the zone in which it was created, but an installed app stays open through a flight.
+  const key = tag + new Date(deviceNow()).getTimezoneOffset() + JSON.stringify(options);
   return cache.get(key) ?? cache.set(key, new Intl.DateTimeFormat(tag, options)).get(key)!;
 }
 

@@ -10,6 +10,7 @@ import { colourIn, hasAllMembers, members, nameIn, rolesOf } from "../../store/g
 import { type Item, type List, listKey, lists } from "../../store/guilds/lists.ts";
 import { isDormant } from "../../store/messages/focus.ts";
 import { session } from "../../store/users/session.ts";
+import { knownStatusOf } from "../../store/users/strangers.ts";
 import { statusOf } from "../../store/users/users.ts";
 import { createRowWindow } from "../../ui/rowWindow.ts";
 import { CustomStatus } from "../users/CustomStatus.tsx";
@@ -103,14 +104,15 @@ export default function MemberList(props: { channel: Channel }): JSX.Element {
     <aside ref={scroller} class={styles.list} aria-label={text.label} tabindex="0">
       <div class={styles.all} style={{ height: `${items().length * ROW_PX}px` }}>
         <div class={styles.window} style={{ translate: `0 ${first() * ROW_PX}px` }}>
-          <For each={window()}>{(item) => <MemberRow item={item} guildId={guildId()} />}</For>
+          <For each={window()}>{(item, index) => <MemberRow item={item} guildId={guildId()} continuesGap={!item && index() > 0 && !window()[index() - 1]} />}</For>
         </div>
       </div>
     </aside>
   );
 }
 
-export function MemberRow(props: { item: Item | undefined; guildId?: Id; ownerId?: Id | null }): JSX.Element {
+/** Offline, only the first of several missing rows says so. */
+export function MemberRow(props: { item: Item | undefined; continuesGap?: boolean; guildId?: Id; ownerId?: Id | null }): JSX.Element {
   const item = () => props.item;
   const group = () => {
     const one = item();
@@ -136,7 +138,7 @@ export function MemberRow(props: { item: Item | undefined; guildId?: Id; ownerId
             type="button"
             class={styles.member}
             data-user={id()}
-            data-away={statusOf(id()) === "offline" || undefined}
+            data-away={knownStatusOf(id(), props.guildId) === "offline" || undefined}
             onClick={(event) => showProfile(id(), props.guildId, event.currentTarget)}
           >
             <Face id={id()} guildId={props.guildId} size={32} status />
@@ -153,7 +155,7 @@ export function MemberRow(props: { item: Item | undefined; guildId?: Id; ownerId
         )}
       </Show>
       <Show when={!item()}>
-        {offlineNote() ? <span class={`${styles.missing} cut soft small`}>{offlineNote()}</span> : <span class={styles.bone} aria-hidden="true" />}
+        {offlineNote() ? !props.continuesGap && <span class={`${styles.missing} cut soft small`}>{offlineNote()}</span> : <span class={styles.bone} aria-hidden="true" />}
       </Show>
     </div>
   );

@@ -4,6 +4,7 @@ import { lazy } from "../../ui/loading/lazy.ts";
 import { iconUrl } from "../../core/api/cdn.ts";
 import { type Folder, keyOf } from "../../core/guilds/folders.ts";
 import type { Guild } from "../../core/api/types.ts";
+import { home } from "../../i18n/home.ts";
 import { shell } from "../../i18n/shell.ts";
 import { channels, channelTree, isVoice, isWritten, privateList } from "../../store/guilds/channels.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
@@ -20,6 +21,7 @@ import { atPointer, type Spot } from "../../ui/Menu.tsx";
 import { longPress } from "../../ui/press.ts";
 import { follow, followWith, navigate, path } from "../../ui/router.ts";
 import { RailDm } from "../users/RailDm.tsx";
+import { UnreadPill } from "./channels/UnreadPill.tsx";
 import styles from "./Rail.module.css";
 import { dragged, dragging, folderName, moveKeys, over, told } from "./railMoves.ts";
 import { activeVoiceChannels, own } from "../../store/voice/voice.ts";
@@ -62,8 +64,10 @@ export function Rail(props: { onAdd: () => void }): JSX.Element {
   const keys = createMemo(() => order().map(keyOf), undefined, { equals: (a, b) => a.join() === b.join() });
   const [menu, setMenu] = createSignal<{ key: string; at: Spot } | null>(null);
   const open = (key: string) => (x: number, y: number) => setMenu({ key, at: atPointer(x, y) });
+  let nav!: HTMLElement;
   return (
-    <nav class={styles.rail} aria-label={text.label}>
+    <nav ref={nav} class={styles.rail} aria-label={text.label}>
+      <UnreadPill list={() => nav} side="above" compact />
       <ul>
         <Show when={!narrow()}>
           <li>
@@ -71,8 +75,9 @@ export function Rail(props: { onAdd: () => void }): JSX.Element {
               class={styles.entry}
               href="/channels/@me"
               aria-current={place().guild === "@me" ? "page" : undefined}
-              aria-label={named(shell.directMessages, false, waiting())}
-              data-tip={shell.directMessages}
+              aria-label={named(home.title, false, waiting())}
+              data-mentions={waiting() || undefined}
+              data-tip={home.title}
               data-tip-at="end"
               onClick={follow}
             >
@@ -122,6 +127,7 @@ export function Rail(props: { onAdd: () => void }): JSX.Element {
           </a>
         </li>
       </ul>
+      <UnreadPill list={() => nav} side="below" compact />
       <p class="unseen" role="status">
         {told()}
       </p>
@@ -187,6 +193,7 @@ function Entry(props: { id: string; inside?: boolean; onMenu: OnMenu }): JSX.Ele
             href={href()}
             aria-current={isOpenGuild(props.id) ? "page" : undefined}
             data-unread={badge().unread || undefined}
+            data-mentions={badge().mentions || undefined}
             aria-label={named(guild().name, badge().unread, badge().mentions)}
             aria-description={inVoice() ? text.voice : undefined}
             data-tip={guild().name}
@@ -230,6 +237,7 @@ function FolderEntry(props: { folder: Folder; onMenu: OnMenu }): JSX.Element {
         aria-expanded={isOpen()}
         aria-label={named(name(), unread(), mentions())}
         data-unread={unread() || undefined}
+        data-mentions={mentions() || undefined}
         aria-description={hasVoice(hiddenGuilds()) ? text.voice : undefined}
         data-holds={(!isOpen() && props.folder.guild_ids.includes(place().guild ?? "")) || undefined}
         data-tip={folderName(props.folder)}

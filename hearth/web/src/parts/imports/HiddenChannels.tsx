@@ -1,5 +1,5 @@
 // A notice about channels that members can't see, and the question that opens chosen ones.
-import { createSignal, For, type JSX, Show } from "solid-js";
+import { createSignal, type JSX, Show } from "solid-js";
 import { deleteOverwrite, setOverwrite } from "../../actions/guilds/guilds.ts";
 import { P } from "../../core/guilds/permissions.ts";
 import type { Channel, Id } from "../../core/api/types.ts";
@@ -8,6 +8,7 @@ import { channelTree, isRestricted, signedName } from "../../store/guilds/channe
 import { Button } from "../../ui/Button.tsx";
 import { Switch } from "../../ui/Field.tsx";
 import { say } from "../../ui/toast.tsx";
+import { GradualFor } from "../../ui/Gradual.tsx";
 import { confirm } from "../shell/dialogs.ts";
 import styles from "./claims.module.css";
 
@@ -50,7 +51,7 @@ export function HiddenChannels(props: { guildId: Id; hidden: Channel[] }): JSX.E
           <Show when={hidden.length > 1}>
             <Switch label={text.all} checked={chosen().length === hidden.length} onChange={(on) => setChosen(on ? hidden : [])} />
           </Show>
-          <For each={hidden}>{(one) => <Switch label={signedName(one)} checked={chosen().includes(one)} onChange={(on) => setChosen((was) => (on ? [...was, one] : was.filter((each) => each !== one)))} />}</For>
+          <GradualFor each={hidden}>{(one) => <Switch label={signedName(one)} checked={chosen().includes(one)} onChange={(on) => setChosen((was) => (on ? [...was, one] : was.filter((each) => each !== one)))} />}</GradualFor>
         </div>
       ),
       run: async () => {

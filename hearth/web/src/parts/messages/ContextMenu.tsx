@@ -1,9 +1,11 @@
 // The menu of a message.
 import type { JSX } from "solid-js";
 import { textOf } from "../../core/bots/components.ts";
+import { isThread } from "../../core/threads/threads.ts";
 import { type Channel, type Id, isWebhook, type Message } from "../../core/api/types.ts";
 import { messages as words } from "../../i18n/messages.ts";
 import { threadLinks } from "../../i18n/threadLinks.ts";
+import { mayIn } from "../../store/guilds/channels.ts";
 import { dismissMessage } from "../../store/messages/ephemeral.ts";
 import { myId } from "../../store/users/session.ts";
 import { publicOrigin } from "../../store/shell/origins.ts";
@@ -13,7 +15,7 @@ import { commandHooks } from "../bots/commands/hooks.ts";
 import { openDialog } from "../shell/dialogs.ts";
 import { copyIdItem } from "../shell/copyId.ts";
 import { joinSections } from "../shell/sections.ts";
-import { imageItems } from "./media/imageItems.ts";
+import { albumItems, imageItems } from "./media/imageItems.ts";
 import { MenuQuote } from "./MenuQuote.tsx";
 import { quickReactionItems } from "./reactions/quickReactionItems.tsx";
 import { actionsOf, hidesEmbeds, isEphemeral, isWrittenByPerson } from "./messageMenu.ts";
@@ -22,10 +24,21 @@ function linkTo(message: Message, guildId: Id | undefined): string {
   return `${publicOrigin()}/channels/${guildId ?? "@me"}/${message.channel_id}/${message.id}`;
 }
 
+function roleMenuItem(message: Message, of: Channel): MenuItem | false {
+  const guildId = of.guild_id;
+  if (!guildId || isThread(of) || !isWrittenByPerson(message) || !mayIn(guildId, "MANAGE_ROLES")) return false;
+  return {
+    text: words.roleMenu,
+    icon: "role",
+    fold: "always",
+    run: () => openDialog({ kind: "roleMenu", guildId, message }),
+  };
+}
+
 /** Return the menu of a message; a picker opens beside `row`. */
 export function menuOf(message: Message, of: Channel, row: Element, pressed?: Element): MenuItem[] {
   const can = actionsOf(message, of);
-  const copying = imageItems(row, pressed);
+  const copying = [...albumItems(message), ...imageItems(row, pressed)];
   if (textOf(message)) copying.push({ text: words.copyText, icon: "copy", run: () => void copy(textOf(message)) });
   if (isEphemeral(message))
     return joinSections(copying, [{ text: words.dismiss, icon: "close", run: () => dismissMessage(message) }]);
@@ -44,6 +57,7 @@ export function menuOf(message: Message, of: Channel, row: Element, pressed?: El
           run: () => openDialog({ kind: "attachments", message }),
         },
       can.forward && { text: words.forward, icon: "forward", run: can.forward },
+      can.select && { text: words.select, icon: "check", run: can.select },
       can.thread && { text: threadLinks.start, icon: "thread", fold: "phone", run: can.thread },
       can.publish && { text: words.publish, icon: "megaphone", run: can.publish },
       can.endPoll && { text: words.endPoll, icon: "poll", run: can.endPoll },
@@ -71,6 +85,7 @@ export function menuOf(message: Message, of: Channel, row: Element, pressed?: El
         fold: "always",
         run: () => openDialog({ kind: "webhook", message }),
       },
+      roleMenuItem(message, of),
       ...(commandHooks()?.menu(3, message.id) ?? []),
     ],
     [

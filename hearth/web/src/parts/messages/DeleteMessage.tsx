@@ -2,6 +2,7 @@
 import type { JSX } from "solid-js";
 import { remove } from "../../actions/messages/messages.ts";
 import type { Message } from "../../core/api/types.ts";
+import { copies } from "../../i18n/copies.ts";
 import { dialogs as text } from "../../i18n/dialogs.ts";
 import { channels } from "../../store/guilds/channels.ts";
 import { myId } from "../../store/users/session.ts";
@@ -15,7 +16,7 @@ export default function DeleteMessage(props: { message: Message; onClose: () => 
   return (
     <Dialog
       title={text.confirm.message.title}
-      intro={text.confirm.message[props.message.author.id === myId() ? "text" : "kept"]}
+      intro={`${text.confirm.message[props.message.author.id === myId() ? "text" : "kept"]} ${copies.forward.deletedToo}`}
       onClose={props.onClose}
       onSubmit={() => {
         const gone = props.message;

@@ -1,5 +1,5 @@
 // A message of the timeline: its author, its content, and the ways to act on it.
-import { type Accessor, createMemo, createSignal, createUniqueId, type JSX, untrack } from "solid-js";
+import { type Accessor, createMemo, createSignal, createUniqueId, type JSX, Suspense, untrack } from "solid-js";
 import { createdMs } from "../../core/api/snowflake.ts";
 import { clockTime, full, stamp } from "../../core/time/time.ts";
 import { type Channel, isWebhook, type Message as MessageObject, MessageFlag } from "../../core/api/types.ts";
@@ -7,12 +7,14 @@ import { markup } from "../../i18n/markup.ts";
 import { messages as words } from "../../i18n/messages.ts";
 import { authorName, colourIn } from "../../store/guilds/guilds.ts";
 import { messages } from "../../store/messages/messages.ts";
+import { isSelecting } from "../../store/messages/selection.ts";
 import { editing } from "../../store/messages/targets.ts";
 import { density } from "../../store/shell/prefs.ts";
 import { standsOut } from "../../store/notifications/reads.ts";
 import { today } from "../../store/time/clock.ts";
 import { Icon } from "../../ui/Icon.tsx";
 import { moveInside } from "../../ui/inside.ts";
+import { lazy } from "../../ui/loading/lazy.ts";
 import { atPointer, below, type Spot } from "../../ui/Menu.tsx";
 import { longPress } from "../../ui/press.ts";
 import { reachedByKey } from "../../ui/reached.ts";
@@ -24,11 +26,14 @@ import { MessageBody } from "./MessageBody.tsx";
 import { isWrittenByPerson, runKey } from "./messageMenu.ts";
 import { MessageTools } from "./MessageTools.tsx";
 import { showProfile } from "../users/profile.ts";
+import { timeoutMark } from "../users/timeouts.tsx";
 import { ReplyBar } from "./ReplyBar.tsx";
 import { memberRoleIcon } from "../guilds/roles/RoleIcon.tsx";
 import { systemSign } from "./system.ts";
 import { leave, menuIsAt, reach } from "./toolbar.ts";
 import ContextMenu from "./ContextMenu.tsx";
+
+const SelectBox = lazy(() => import("./selection/SelectBox.tsx"));
 
 interface Place {
   channel: Channel;
@@ -76,6 +81,7 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
   }));
   const [over, setOver] = createSignal(false);
   const [menu, setMenu] = createSignal<Spot | null>(null);
+  const selecting = () => isSelecting(props.channel.id);
   const at = createdMs(id);
   // A hidden timeline may have the same message.
   const labelId = createUniqueId();
@@ -86,12 +92,12 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
     setMenu(spot);
     menuIsAt(spot && article);
   };
-  const openAt = (x: number, y: number) => !menu() && open(atPointer(x, y));
+  const openAt = (x: number, y: number) => !menu() && !selecting() && open(atPointer(x, y));
   const pressed = longPress(openAt);
   const profile = (event: MouseEvent & { currentTarget: Element }) =>
     isWebhook(author()) ? openDialog({ kind: "webhook", message: message() }) : showProfile(author().id, guildId, event.currentTarget);
   const keys = (event: KeyboardEvent) => {
-    if (event.ctrlKey || event.metaKey || event.altKey || moveInside(article, event) || event.target !== article) return;
+    if (selecting() || event.ctrlKey || event.metaKey || event.altKey || moveInside(article, event) || event.target !== article) return;
     // After a click, letters are text for the composer.
     if (!reachedByKey()) return;
     if (event.key === "Enter" || event.key === "ContextMenu") {
@@ -141,6 +147,7 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
         [styles.pointed as string]: over() || menu() !== null,
       }}
       data-message-id={id}
+      data-selecting={selecting() ? "" : undefined}
       tabindex={props.reachable ? 0 : -1}
       aria-labelledby={`w${labelId} b${labelId}`}
       onFocusIn={() => {
@@ -182,6 +189,7 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
           <bdi>{name()}</bdi>
         </button>{" "}
         {named() && memberRoleIcon(guildId, author().id)}
+        {named() && timeoutMark(guildId, author().id)}
         {botMark}
         {originOf(message()) && <span class={styles.bot}>{originOf(message())}</span>}
         <time class={styles.time} datetime={message().timestamp} title={over() ? full(at) : undefined}>
@@ -190,7 +198,12 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
         {silentMark}
       </div>
       <MessageBody id={id} elementId={`b${labelId}`} message={message()} channel={props.channel} name={name()} />
-      {over() && editing(message().channel_id) !== id ? (
+      {selecting() ? (
+        <Suspense>
+          <SelectBox message={message()} labelledBy={`w${labelId} b${labelId}`} />
+        </Suspense>
+      ) : null}
+      {over() && !selecting() && editing(message().channel_id) !== id ? (
         <MessageTools message={message()} channel={props.channel} onMore={(button) => open(below(button, true))} open={menu() !== null} />
       ) : null}
       {menu() ? (

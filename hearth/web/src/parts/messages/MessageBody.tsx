@@ -22,6 +22,7 @@ import { Markdown } from "./markup/Markdown.tsx";
 import styles from "./Message.module.css";
 import { actionsOf, isWrittenByPerson } from "./messageMenu.ts";
 import { Reactions } from "./reactions/Reactions.tsx";
+import { MessageContext } from "./playback/slot.ts";
 import { Stickers } from "./media/Stickers.tsx";
 import { SystemText } from "../users/SystemText.tsx";
 import { isLeaving, keepMessage } from "./undo.ts";
@@ -149,7 +150,7 @@ function Text(props: Place): JSX.Element {
     <>
       {text() ? <Markdown class={styles.text} text={text()} guildId={guildId()} /> : null}
       {more() ? (
-        <>
+        <MessageContext.Provider value={() => props.message}>
           <Show when={!laidOut() && props.message.edited_timestamp}>
             {(time) => (
               <span class={styles.edited} title={full(Date.parse(time()))}>
@@ -170,7 +171,7 @@ function Text(props: Place): JSX.Element {
           <Show when={props.message.bridge && props.message.author.id === myId()}>
             <Undelivered message={props.message} />
           </Show>
-        </>
+        </MessageContext.Provider>
       ) : null}
     </>
   );

@@ -6,6 +6,7 @@ import { type Channel, ChannelType, type Emoji, type Message, MessageFlag } from
 import { messages as words } from "../../i18n/messages.ts";
 import { channels, isReadOnly, may } from "../../store/guilds/channels.ts";
 import { dismissMessage } from "../../store/messages/ephemeral.ts";
+import { startSelection } from "../../store/messages/selection.ts";
 import { setEditing, setReplyingTo } from "../../store/messages/targets.ts";
 import { myId } from "../../store/users/session.ts";
 import { attempt, say } from "../../ui/toast.tsx";
@@ -15,7 +16,7 @@ import { openDialog } from "../shell/dialogs.ts";
 import { openPicker } from "./pickers/EmojiPickerHost.tsx";
 import { messageKey } from "./messageKeys.ts";
 import { hasReacted } from "./reactions/quickReactions.tsx";
-import { removeSoon } from "./undo.ts";
+import { isLeaving, removeSoon } from "./undo.ts";
 
 /** The message whose deletion waits for a confirmation. */
 const [doomed, setDoomed] = createSignal<Message | null>(null);
@@ -28,6 +29,9 @@ export function attemptDelete(message: Message): void {
 
 /** Types of messages that people write; all others are the system's. */
 const WRITTEN = new Set([0, 19, 20, 23]);
+
+/** Types of system messages that nobody can delete. */
+const UNDELETABLE = new Set([1, 2, 3, 4, 5, 21]);
 
 export function isWrittenByPerson(message: Message): boolean {
   return WRITTEN.has(message.type);
@@ -60,6 +64,8 @@ export interface MessageActions {
   embeds?: () => void;
   /** Asks first, unless Shift is pressed. */
   remove?: (event?: { shiftKey: boolean }) => void;
+  /** Starts a selection of several messages with this one. */
+  select?: () => void;
   unread?: () => void;
   later?: () => void;
 }
@@ -93,7 +99,7 @@ export function actionsOf(message: Message, of: Channel): MessageActions {
   if (open && written && may(channel, "PIN_MESSAGES")) found.pin = () => void attempt(() => setPinned(message, !message.pinned));
   const { poll, flags } = message;
   const copiable = written && !poll && !(flags & MessageFlag.LOADING);
-  if (copiable && may(channel, "READ_MESSAGE_HISTORY")) found.forward = () => openDialog({ kind: "forward", message });
+  if (copiable && may(channel, "READ_MESSAGE_HISTORY")) found.forward = () => openDialog({ kind: "forward", messages: [message] });
   const unpublished = copiable && of.type === ChannelType.ANNOUNCEMENT && !message.message_snapshots && !(flags & (MessageFlag.PUBLISHED | MessageFlag.FOLLOWED));
   if (unpublished && may(channel, "SEND_MESSAGES") && (own || may(channel, "MANAGE_MESSAGES"))) found.publish = () => ask("askToPublish", message);
   if (own && poll && !poll.results?.is_finalized && !isReadOnly(of.guild_id)) found.endPoll = () => ask("askToEndPoll", message);
@@ -104,10 +110,11 @@ export function actionsOf(message: Message, of: Channel): MessageActions {
       say(words.saved);
     });
   }
-  if (own || may(channel, "MANAGE_MESSAGES")) {
-    found.remove = (event) => (event?.shiftKey ? removeSoon(message) : attemptDelete(message));
+  if ((own || may(channel, "MANAGE_MESSAGES")) && !UNDELETABLE.has(message.type)) {
+    found.remove = (event) => (event?.shiftKey ? removeSoon([message]) : attemptDelete(message));
     if (open && written && message.content && (message.embeds.length || hidesEmbeds(message))) found.embeds = () => void attempt(() => actions.showEmbeds(message, hidesEmbeds(message)));
   }
+  if ((found.remove || found.forward) && !isLeaving(message.id)) found.select = () => startSelection(message);
   return found;
 }
 
@@ -122,6 +129,7 @@ export function runKey(event: KeyboardEvent, message: Message, of: Channel, row:
     p: can.pin,
     u: can.unread,
     s: can.later,
+    x: can.select,
     "+": can.react && (() => can.react?.(row)),
     delete: can.remove && (() => can.remove?.(event)),
     backspace: can.remove && (() => can.remove?.(event)),

@@ -2,6 +2,7 @@
 import { render } from "solid-js/web";
 import { channels } from "../../store/guilds/channels.ts";
 import { messages } from "../../store/messages/messages.ts";
+import { isSelecting } from "../../store/messages/selection.ts";
 import { editing } from "../../store/messages/targets.ts";
 import { Icon } from "../../ui/Icon.tsx";
 import type { Swipe } from "../../ui/swipe.ts";
@@ -16,7 +17,7 @@ const VIBRATION_MS = 10;
 function replyAction(messageId: string): (() => void) | undefined {
   const message = messages[messageId];
   const channel = message && channels[message.channel_id];
-  return channel && editing(channel.id) !== messageId ? actionsOf(message, channel).reply : undefined;
+  return channel && !isSelecting(channel.id) && editing(channel.id) !== messageId ? actionsOf(message, channel).reply : undefined;
 }
 
 /** Return the swipe for the message around `target`, if the user can reply to it. */

@@ -22,7 +22,7 @@ export const ACTIONS: [value: string, text: string][] = ORDER.map((type) => [Str
 const NOTHING = new Set<string>([text.no, text.noColour, text.off, text.unlimited]);
 /** Whole settings for newcomers, and changes that the sentence says already. */
 const WHOLE = /^(member_verification|welcome_(screen|message)|prompts|default_channel_ids|new_member_actions|resource_channels|target_user_ids|in_raid_queue|application_status)$/;
-const SILENT = new Set(["type", "uses", "inviter_id", "flags", "code", "id", "format_type", "entity_type", "privacy_level", "token_replaced", "application_id", "flagged", "note_id", "restored", "event_type", "trigger_type", "report", "appeal", "imported_author", "banned_author", "proof", "personal_link", "imported_messages", "export"]);
+const SILENT = new Set(["type", "uses", "inviter_id", "flags", "code", "id", "format_type", "entity_type", "privacy_level", "token_replaced", "feed", "application_id", "flagged", "note_id", "restored", "event_type", "trigger_type", "report", "appeal", "imported_author", "banned_author", "proof", "personal_link", "imported_messages", "role_menu", "export"]);
 
 /** Return who made an entry that has no user. The server's `sso_groups.py` writes these reasons. */
 export const systemActorOf = (entry: Pick<AuditEntry, "reason">): string => (/^(A|No) single sign-on group /.test(entry.reason ?? "") ? text.sso : text.operator);
@@ -71,6 +71,7 @@ export function deedOf<By extends Parameters<Deeds["community"]>[0]["by"]>(entry
       return deeds.guide({ by });
     case 1:
       if (value(entry, "export", "new_value")) return deeds.exported({ by });
+      if (entry.changes?.[0]?.key === "role_menu") return deeds.roleMenu[entry.changes[0].new_value as keyof Deeds["roleMenu"]]({ by, channel: where });
       if (value(entry, "member_verification", "new_value")) return deeds.rules({ by });
       if (value(entry, "welcome_screen", "new_value")) return deeds.welcome({ by });
       return deeds.community({ by });
@@ -136,11 +137,11 @@ export function deedOf<By extends Parameters<Deeds["community"]>[0]["by"]>(entry
     case 42:
       return deeds.inviteRevoked({ by, code });
     case 50:
-      return deeds.webhookCreated({ by, name: target(entry) });
+      return (value(entry, "feed", "new_value") ? deeds.feedCreated : deeds.webhookCreated)({ by, name: target(entry) });
     case 51:
       return (value(entry, "token_replaced", "new_value") ? deeds.webhookReplaced : deeds.webhookChanged)({ by, name: users[id ?? ""]?.username ?? target(entry) });
     case 52:
-      return deeds.webhookDeleted({ by, name: target(entry) });
+      return (value(entry, "feed", "old_value") ? deeds.feedDeleted : deeds.webhookDeleted)({ by, name: target(entry) });
     case 60:
       return deeds.emojiCreated({ by, name: target(entry) });
     case 61:
@@ -280,8 +281,12 @@ function shown(key: string, given: unknown, guildId: Id): string | undefined {
   if (key === "max_age") return given === 0 ? text.never : span(Number(given));
   if (key === "max_uses" || key === "user_limit") return given === 0 ? text.unlimited : String(given);
   if (key === "volume") return `${Math.round(Number(given) * 100)}%`;
+  if (key === "feed_role_id") return roles[guildId]?.[given as Id]?.name ?? text.deleted;
+  if (key === "feed_tag_id") return tagName(given as Id);
+  if (key === "feed_user_id") return nameIn(guildId, given as Id);
   if (key === "emoji_id") return `:${guilds[guildId]?.emojis.find((one) => one.id === given)?.name ?? "?"}:`;
-  if (key === "owner_id" || key === "user_id") return nameIn(guildId, String(given));
+  if (key === "auto_role_id") return roles[guildId]?.[String(given)]?.name ?? text.deleted;
+  if (key === "owner_id" || key === "user_id" || key === "greeting_sender_id") return nameIn(guildId, String(given));
   if (key === "parent_id" || key.endsWith("channel_id")) {
     const channel = channels[String(given)];
     return channel ? channelName(channel) : text.deletedChannel;

@@ -1,75 +1,15 @@
-// Offers for ten seconds to take back one's own timeout, kick, ban or deletion of messages.
-import { createSignal, type JSX, onCleanup, onMount } from "solid-js";
-import { render } from "solid-js/web";
+// Offers to take back one's own timeout, kick, ban or deletion of messages.
 import { undoMine } from "../../actions/moderation/undo.ts";
 import type { Id } from "../../core/api/types.ts";
 import type { OWN_ACTIONS } from "../../core/moderation/undo.ts";
 import { undoOffer as text } from "../../i18n/undoOffer.ts";
-import { attempt, say } from "../../ui/toast.tsx";
-import { pressed } from "../../core/shell/keys.ts";
-import styles from "./undoOffer.module.css";
+import { say } from "../../ui/toast.tsx";
+import { sayWithUndo } from "../../ui/undoOffer.tsx";
 
-/** Time for which the offer stays. It waits while the pointer or the focus is on it. */
-const OFFER_MS = 10_000;
-
-let withdraw = () => {};
-
-/** Show `done`, such as "Pia was banned.", with a button that takes the action back. It replaces an earlier offer. */
+/** Show `done`, such as "Pia was banned.", with a button that takes the action back. */
 export function offerUndo(guildId: Id, what: keyof typeof OWN_ACTIONS, userIds: Id[], done: string): void {
-  withdraw();
-  const layer = Object.assign(document.createElement("div"), { popover: "manual", className: styles.layer, role: "status" });
-  // An open dialog makes everything outside of it inert, so the offer moves into the topmost one.
-  const place = () => {
-    const host = [...document.querySelectorAll("dialog:modal")].at(-1) ?? document.body;
-    if (layer.parentElement === host) return;
-    host.append(layer);
-    layer.showPopover();
-  };
-  place();
-  const dialogs = new MutationObserver(place);
-  dialogs.observe(document.body, { subtree: true, childList: true, attributeFilter: ["open"] });
-  const end = () => {
-    dialogs.disconnect();
-    dispose();
-    layer.remove();
-  };
-  const undo = async () => {
+  sayWithUndo(done, async () => {
     const { left } = await undoMine(guildId, what, userIds);
-    end();
     say(left.length ? text.partly : text.undone, left.length > 0);
-  };
-  const dispose = render(() => <Offer done={done} undo={undo} end={end} />, layer);
-  withdraw = end;
-}
-
-function Offer(props: { done: string; undo: () => Promise<void>; end: () => void }): JSX.Element {
-  const [busy, setBusy] = createSignal(false);
-  let offer!: HTMLParagraphElement;
-  const undo = async () => {
-    if (busy()) return;
-    setBusy(true);
-    await attempt(props.undo);
-    setBusy(false);
-  };
-  const key = (event: KeyboardEvent) => {
-    // In a field with text, the keys undo typing.
-    const typed = (event.target as HTMLInputElement).value;
-    if (pressed(event) !== "ctrl z" || typed) return;
-    event.preventDefault();
-    void undo();
-  };
-  const timer = setInterval(() => busy() || offer.matches(":hover, :focus-within") || props.end(), OFFER_MS);
-  onMount(() => addEventListener("keydown", key));
-  onCleanup(() => {
-    clearInterval(timer);
-    removeEventListener("keydown", key);
   });
-  return (
-    <p ref={offer} class={styles.offer}>
-      <span>{props.done}</span>
-      <button type="button" aria-keyshortcuts="Control+Z" aria-busy={busy()} onClick={() => void undo()}>
-        {text.undo}
-      </button>
-    </p>
-  );
 }

@@ -1,4 +1,4 @@
-// Quiet hours: periods of the week, their time zone, and the people who can still notify.
+// Quiet hours: periods of the week, and the people who can still notify.
 import { For, Index, type JSX, Show } from "solid-js";
 import { changePreferences } from "../../actions/notifications/push.ts";
 import type { QuietHours } from "../../core/notifications/quiet.ts";
@@ -31,12 +31,7 @@ export function Quiet(): JSX.Element {
   const hours = () => preferences.quiet_hours;
   const put = (at: number, next: Partial<QuietHours>) =>
     change({ quiet_hours: hours().map((one, each) => (each === at ? { ...one, ...next } : { ...one })) });
-  const add = () => {
-    const here = Intl.DateTimeFormat().resolvedOptions().timeZone;
-    // The first quiet hours follow the clock of this device.
-    change({ quiet_hours: [...hours(), NIGHT], ...(hours().length ? {} : { time_zone: here }) });
-  };
-  const zones = () => [...new Set([...Intl.supportedValuesOf("timeZone"), "UTC", preferences.time_zone])].sort();
+  const add = () => change({ quiet_hours: [...hours(), NIGHT] });
   return (
     <section class={styles.part}>
       <div>
@@ -52,12 +47,6 @@ export function Quiet(): JSX.Element {
         </Button>
       </div>
       <Show when={hours().length}>
-        <SelectField
-          label={text.zone}
-          value={preferences.time_zone}
-          options={zones().map((one): [string, string] => [one, one.replaceAll("_", " ")])}
-          onChange={(event) => change({ time_zone: event.currentTarget.value })}
-        />
         <Allowed />
       </Show>
     </section>

@@ -32,11 +32,7 @@ export function What(): JSX.Element {
     setKeywords(null);
     say(text.saved);
   };
-  const chooseMail = (mail: Digest) => {
-    const here = Intl.DateTimeFormat().resolvedOptions().timeZone;
-    // Daily mails come in the morning of this device, unless quiet hours already have a time zone.
-    void change({ mail, ...(preferences.quiet_hours.length ? {} : { time_zone: here }) });
-  };
+  const chooseMail = (mail: Digest) => void change({ mail });
   const delays = () => [...new Set([...DELAYS_S, preferences.delay_s])].filter(Boolean).sort((a, b) => a - b);
   return (
     <section class={styles.part}>

@@ -1,6 +1,7 @@
 // Notifications, sounds and badges of an open page. Loaded after the first page is on screen.
 import { createEffect, createMemo, createRoot, createSignal, on, onCleanup, untrack } from "solid-js";
 import { checkSubscription, hearPreferences, loadPreferences, renew } from "../../actions/notifications/push.ts";
+import { followTimeZone, reportTimeZone } from "../../actions/notifications/timeZone.ts";
 import { afterCrowd } from "../../actions/users/session.ts";
 import { startFocus } from "../../actions/messages/focus.ts";
 import { worker } from "../../actions/shell/worker.ts";
@@ -152,7 +153,7 @@ function announce(message: Message, channel: Channel, kind: "mention" | "message
 }
 
 /** Show a notification if this device wants them. */
-async function show(notification: Pushed["notification"]): Promise<void> {
+export async function show(notification: Pushed["notification"]): Promise<void> {
   if (!wanted() || !("Notification" in window) || Notification.permission !== "granted") return;
   const running = (await worker())?.active;
   if (running) return running.postMessage({ web_push: 8030, notification } satisfies Pushed);
@@ -175,7 +176,7 @@ export const showTest = (): Promise<void> =>
   show({ title: text.heading, body: text.here.on, navigate: "/settings/notifications", tag: "test", silent: true });
 
 /** Close a notification that is no longer news. */
-async function close(tag: string): Promise<void> {
+export async function close(tag: string): Promise<void> {
   plain.get(tag)?.close();
   plain.delete(tag);
   for (const one of (await (await worker())?.getNotifications({ tag })) ?? []) one.close();
@@ -338,17 +339,23 @@ function follow(event: MessageEvent<{ open?: string; reply?: boolean } | null>):
   if (reply && message) setReplyingTo(message.channel_id, message);
 }
 
+async function syncPreferences(): Promise<void> {
+  await loadPreferences();
+  await reportTimeZone();
+}
+
 let started = false;
 
 /** Start the notifications of this page, after each log-in. */
 export function startAlerts(): void {
-  void loadPreferences();
+  void syncPreferences();
   void tidy();
   void checkAnswer();
   if (started) return;
   started = true;
   joinWindows();
   startFocus();
+  followTimeZone();
   addStore({
     reducers: {
       READY: catchUp,

@@ -6,6 +6,7 @@ import { shell } from "../../i18n/shell.ts";
 import { outbox } from "../../store/messages/outbox.ts";
 import { seemsConnected, session } from "../../store/users/session.ts";
 import { today } from "../../store/time/clock.ts";
+import { showOutage } from "../../ui/loading/failures.ts";
 import styles from "./Connection.module.css";
 import { BannerSlot } from "./Banners.tsx";
 
@@ -43,6 +44,7 @@ export function Connection(): JSX.Element {
 
 export function OfflineBanner(): JSX.Element {
   const since = () => sinceWhen(session.lostAt ?? serverNow(), today());
+  createEffect(() => late() && showOutage());
   const waiting = () => outbox.filter((one) => !one.failed).length;
   return (
     <Show when={late()}>

@@ -6,13 +6,23 @@ import { OfflineBanner } from "./Connection.tsx";
 
 const CallBar = lazy(async () => ({ default: (await import("../voice/VoiceStrip.tsx")).CallBar }));
 
-export function CoverStrips(props: { class?: string }): JSX.Element {
+/** The call's strip, while there is a call. */
+export function CallStrip(): JSX.Element {
+  return (
+    <Show when={own.phase !== "none"}>
+      <Suspense>
+        <CallBar />
+      </Suspense>
+    </Show>
+  );
+}
+
+/** A phone's tab leaves the call's strip to the tab bar. */
+export function CoverStrips(props: { class?: string; isTab?: boolean }): JSX.Element {
   return (
     <div class={props.class}>
-      <Show when={own.phase !== "none"}>
-        <Suspense>
-          <CallBar />
-        </Suspense>
+      <Show when={!props.isTab}>
+        <CallStrip />
       </Show>
       <OfflineBanner />
     </div>

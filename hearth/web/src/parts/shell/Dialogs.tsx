@@ -25,6 +25,7 @@ import { Reactors } from "../messages/reactions/Reactors.tsx";
 import { AboutWebhook } from "../webhooks/AboutWebhook.tsx";
 import { Arrival } from "../community/welcome/Arrival.tsx";
 import { MyRequests } from "../community/welcome/MyRequests.tsx";
+import { RoleMenuOfMessage } from "../community/roles/RoleMenuDialog.tsx";
 import { NewPoll } from "../messages/polls/NewPoll.tsx";
 import { Voters } from "../messages/polls/Voters.tsx";
 import { Forward } from "../messages/copies/Forward.tsx";
@@ -39,6 +40,7 @@ import { Access } from "../moderation/members/Access.tsx";
 import { ViewAs } from "../moderation/members/ViewAs.tsx";
 
 const EditChannelStatus = lazy(() => import("../voice/EditChannelStatus.tsx"));
+const EditTemporaryChannel = lazy(() => import("../voice/EditTemporaryChannel.tsx"));
 const StageTopic = lazy(() => import("../voice/StageTopic.tsx"));
 const Soundboard = lazy(() => import("../voice/soundboard/Soundboard.tsx"));
 
@@ -58,7 +60,7 @@ export default function Dialogs(): JSX.Element {
         <Match when={of("channel")}>
           {(asked) => <NewChannel {...asked()} onClose={closeDialog} />}
         </Match>
-        <Match when={of("edit")}>{(asked) => <EditChannel channelId={asked().channelId} onClose={closeDialog} />}</Match>
+        <Match when={of("edit")}>{(asked) => <EditChannel channelId={asked().channelId} tab={asked().tab} onClose={closeDialog} />}</Match>
         <Match when={of("invite")}>{(asked) => <InvitePeople channelId={asked().channelId} onClose={closeDialog} />}</Match>
         <Match when={of("notify")}>
           {(asked) => <Notifications guildId={asked().guildId} channelId={asked().channelId} onClose={closeDialog} />}
@@ -67,14 +69,15 @@ export default function Dialogs(): JSX.Element {
           {(asked) => <Mute at={asked().at} guildId={asked().guildId} channelId={asked().channelId} onClose={closeDialog} />}
         </Match>
         <Match when={of("moderate")} keyed>
-          {({ guildId, userId, what }) =>
-            what === "rename" ? <Rename guildId={guildId} userId={userId} onClose={closeDialog} /> : <Act guildId={guildId} userIds={[userId]} what={what} onClose={closeDialog} />
+          {({ guildId, userId, what, reason, seconds }) =>
+            what === "rename" ? <Rename guildId={guildId} userId={userId} onClose={closeDialog} /> : <Act guildId={guildId} userIds={[userId]} what={what} reason={reason} seconds={seconds} onClose={closeDialog} />
           }
         </Match>
         <Match when={of("person")} keyed>{(asked) => <Person {...asked} onClose={closeDialog} />}</Match>
         <Match when={of("access")} keyed>{(asked) => <Access {...asked} onClose={closeDialog} />}</Match>
         <Match when={of("viewAs")} keyed>{(asked) => <ViewAs {...asked} onClose={closeDialog} />}</Match>
         <Match when={of("claim")} keyed>{(asked) => <OldMessages {...asked} onClose={closeDialog} />}</Match>
+        <Match when={of("voiceRoom")} keyed>{(asked) => <EditTemporaryChannel {...asked} onClose={closeDialog} />}</Match>
         <Match when={of("channelStatus")} keyed>{(asked) => <EditChannelStatus {...asked} onClose={closeDialog} />}</Match>
         <Match when={of("attachments")} keyed>{(asked) => <EditAttachments {...asked} onClose={closeDialog} />}</Match>
         <Match when={of("stage")}>{(asked) => <StageTopic channelId={asked().channelId} onClose={closeDialog} />}</Match>
@@ -99,9 +102,10 @@ export default function Dialogs(): JSX.Element {
         <Match when={of("webhook")} keyed>
           {(asked) => <AboutWebhook message={asked.message} onClose={closeDialog} />}
         </Match>
+        <Match when={of("roleMenu")} keyed>{(asked) => <RoleMenuOfMessage {...asked} onClose={closeDialog} />}</Match>
         <Match when={of("poll")}>{(asked) => <NewPoll channelId={asked().channelId} onClose={closeDialog} />}</Match>
         <Match when={of("voters")}>{(asked) => <Voters message={asked().message} onClose={closeDialog} />}</Match>
-        <Match when={of("forward")}>{(asked) => <Forward message={asked().message} onClose={closeDialog} />}</Match>
+        <Match when={of("forward")}>{(asked) => <Forward messages={asked().messages} onDone={asked().onDone} onClose={closeDialog} />}</Match>
         <Match when={of("follow")}>{(asked) => <Follow channelId={asked().channelId} onClose={closeDialog} />}</Match>
         <Match when={of("soundboard")}>
           <Soundboard onClose={closeDialog} />

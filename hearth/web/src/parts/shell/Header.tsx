@@ -4,6 +4,7 @@ import { isForum, isThread } from "../../core/threads/threads.ts";
 import type { Channel } from "../../core/api/types.ts";
 import { navigation } from "../../i18n/navigation.ts";
 import { shell } from "../../i18n/shell.ts";
+import { tabs } from "../../i18n/tabs.ts";
 import { threadLinks } from "../../i18n/threadLinks.ts";
 import { channels, isPrivate, signedName } from "../../store/guilds/channels.ts";
 import { panel } from "../../store/shell/place.ts";
@@ -16,7 +17,7 @@ import { PrivateFace } from "../users/Face.tsx";
 import { keysFor } from "./keyboard/keyWords.ts";
 import { openSwitcher } from "./keyboard/switcher.ts";
 import styles from "./Header.module.css";
-import { headerCommands } from "./headerCommands.ts";
+import { type HeaderCommand, headerCommands } from "./headerCommands.ts";
 import { fitCommands, Rank } from "./headerFit.ts";
 import { HeaderMenu } from "./HeaderMenu.tsx";
 import { narrow, tight, touch } from "../../ui/media.ts";
@@ -35,6 +36,16 @@ const followUp = followWith((to) => {
   if (tight() && from?.path === to && !from.cover) goBack();
   else navigate(to, { view: findEarlier(({ path, cover }) => path === to && !cover)?.view });
 });
+
+function CommandButton(props: { command: HeaderCommand }): JSX.Element {
+  const count = createMemo(() => props.command.count?.() ?? 0);
+  const label = () => (count() ? tabs.news({ name: props.command.text, count: count() }) : props.command.text);
+  return (
+    <IconButton icon={props.command.icon} label={label()} class={styles.command} pressed={props.command.pressed} onClick={(event) => props.command.run(event.currentTarget)}>
+      <Badge count={count()} class={styles.count} />
+    </IconButton>
+  );
+}
 
 export function Header(props: { title: string; channel?: Channel; icon?: IconName }): JSX.Element {
   const personal = () => (props.channel && isPrivate(props.channel) ? props.channel : undefined);
@@ -99,7 +110,7 @@ export function Header(props: { title: string; channel?: Channel; icon?: IconNam
       <span ref={ruler} class={styles.ruler} data-title={props.title} data-with-topic={topic() ? "" : undefined} />
       <span class="grow" />
       <Index each={commands().icons}>
-        {(command) => <IconButton icon={command().icon} label={command().text} pressed={command().pressed} onClick={(event) => command().run(event.currentTarget)} />}
+        {(command) => <CommandButton command={command()} />}
       </Index>
       <button ref={find} type="button" class={styles.find} data-find data-tip={shortcut("go") ? text.searchKeys({ keys: keysFor("go") }) : text.search} aria-label={text.search} aria-haspopup="dialog" data-searching={panel() === "search" || undefined} onClick={openSwitcher}>
         <Icon name="search" size={tight() ? 20 : 18} />

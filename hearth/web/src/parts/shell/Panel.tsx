@@ -9,6 +9,7 @@ import { isWebhook, type Message, MessageFlag } from "../../core/api/types.ts";
 import { ageGate } from "../../i18n/ageGate.ts";
 import { common } from "../../i18n/common.ts";
 import { messages } from "../../i18n/messages.ts";
+import { navigation } from "../../i18n/navigation.ts";
 import { channels } from "../../store/guilds/channels.ts";
 import { authorName } from "../../store/guilds/guilds.ts";
 import { panel, setPanel } from "../../store/shell/place.ts";
@@ -21,11 +22,21 @@ import { Attachments } from "../messages/media/Attachments.tsx";
 import { Embeds } from "../messages/embeds/Embeds.tsx";
 import { AppMark, AuthorFace } from "../users/Face.tsx";
 import { type Marker, Markdown } from "../messages/markup/Markdown.tsx";
+import { MessageContext } from "../messages/playback/slot.ts";
 import { Stickers } from "../messages/media/Stickers.tsx";
 import { LoadError } from "../../ui/loading/LoadError.tsx";
 import { CoverStrips } from "./CoverStrips.tsx";
 import styles from "./Panel.module.css";
-import { narrow } from "../../ui/media.ts";
+import { narrow, touch } from "../../ui/media.ts";
+import { focusConversation } from "./keyboard/focus.ts";
+
+function close(): void {
+  setPanel("none");
+  // The button takes the focus with it. Wait, because some panels hand it on themselves.
+  setTimeout(() => {
+    if (!touch() && document.activeElement === document.body) focusConversation();
+  });
+}
 
 /** `head` replaces the title on screen; screen readers still read the title. */
 export function Panel(props: { title: string; head?: JSX.Element; children: JSX.Element }): JSX.Element {
@@ -34,15 +45,18 @@ export function Panel(props: { title: string; head?: JSX.Element; children: JSX.
   return (
     <aside class={styles.panel} aria-label={props.title}>
       <header>
+        {/* On phones, a panel is a page like a channel, and the inbox is a tab. */}
+        <Show when={narrow() && panel() !== "inbox"}>
+          <IconButton class={styles.back} icon="back" label={navigation.back} onClick={() => setPanel("none")} />
+        </Show>
         <h2 class={head() ? "unseen" : "grow"}>{props.title}</h2>
         {head()}
-        {/* On phones, the inbox is a tab. */}
-        <Show when={!narrow() || panel() !== "inbox"}>
-          <IconButton icon="close" label={common.close} onClick={() => setPanel("none")} />
+        <Show when={!narrow()}>
+          <IconButton icon="close" label={common.close} onClick={close} />
         </Show>
       </header>
       <Show when={narrow()}>
-        <CoverStrips />
+        <CoverStrips isTab={panel() === "inbox"} />
       </Show>
       {props.children}
     </aside>
@@ -141,8 +155,10 @@ export function MessageCard(
           <Markdown text={brief(own.message)} guildId={guildId()} marker={own.marker} />
         </Show>
         <Stickers list={shown().sticker_items} size={96} />
-        <Attachments list={shown().flags & MessageFlag.COMPONENTS_V2 ? [] : shown().attachments} channelId={own.message.channel_id} />
-        <Embeds list={shown().embeds} guildId={guildId()} text={shown().content} />
+        <MessageContext.Provider value={() => own.message}>
+          <Attachments list={shown().flags & MessageFlag.COMPONENTS_V2 ? [] : shown().attachments} channelId={own.message.channel_id} />
+          <Embeds list={shown().embeds} guildId={guildId()} text={shown().content} />
+        </MessageContext.Provider>
       </Show>
       {own.children}
     </article>

@@ -1,4 +1,4 @@
-// Downloads a file, and hands it to the share sheet.
+// Downloads files, and hands them to the share sheet.
 import { createEffect, createSignal, type JSX, on, onCleanup, Show } from "solid-js";
 import { render } from "solid-js/web";
 import { loadFile } from "../../actions/shell/loadFile.ts";
@@ -13,8 +13,18 @@ import styles from "./SaveDialog.module.css";
 
 const text = files.saving;
 
-function SaveDialog(props: { source: Blob | string; name: string; onClose: () => void }): JSX.Element {
-  const { source, name, onClose } = props;
+export interface SaveItem {
+  /** The data, or its URL. */
+  source: Blob | string;
+  name: string;
+}
+
+/** Saves what the share sheet refuses, such as a large album or an unusual format. */
+type Fallback = (items: SaveItem[]) => void;
+
+function SaveDialog(props: { items: SaveItem[]; fallback?: Fallback; onClose: () => void }): JSX.Element {
+  const { items, fallback, onClose } = props;
+  const link = items.length === 1 && typeof items[0]?.source === "string" && items[0].source;
   const [state, setState] = createSignal<"loading" | "ready" | "failed">("loading");
   const [progress, setProgress] = createSignal(0);
   let download = new AbortController();
@@ -23,18 +33,29 @@ function SaveDialog(props: { source: Blob | string; name: string; onClose: () =>
   onCleanup(onLink("dead", () => download.abort()));
   // This dialog has a root of its own, so it would offer the file on the login page.
   createEffect(on(token, (current) => current ?? onClose(), { defer: true }));
-  let file = typeof source === "string" ? undefined : new File([source], name, { type: source.type });
+  const loaded: File[] = [];
 
   async function save(): Promise<void> {
     download = new AbortController();
     setState("loading");
+    let hadGesture = false;
     try {
-      file ??= await loadFile(source as string, name, download.signal, setProgress);
+      for (const { source, name } of items.slice(loaded.length)) {
+        const onProgress = (fraction: number) => setProgress((loaded.length + fraction) / items.length);
+        if (typeof source === "string") loaded.push(await loadFile(source, name, download.signal, onProgress));
+        else loaded.push(new File([source], name, { type: source.type }));
+      }
       setState("ready");
-      await navigator.share({ files: [file] });
+      hadGesture = navigator.userActivation?.isActive ?? false;
+      await navigator.share({ files: loaded });
       onClose();
     } catch (error) {
-      const reason = file && error instanceof DOMException ? error.name : "";
+      const reason = loaded.length === items.length && error instanceof DOMException ? error.name : "";
+      const isRefused = error instanceof RangeError || (reason === "NotAllowedError" && hadGesture);
+      if (isRefused && fallback) {
+        fallback(items.map((item, index) => ({ ...item, source: loaded[index] ?? item.source })));
+        return onClose();
+      }
       // WebKit allows sharing for five seconds after a tap. After a slower download, the button gives it another.
       if (reason === "NotAllowedError") return;
       if (reason === "AbortError") onClose();
@@ -45,7 +66,7 @@ function SaveDialog(props: { source: Blob | string; name: string; onClose: () =>
 
   const actions = (
     <>
-      <Show when={state() === "failed" && typeof source === "string" && source}>
+      <Show when={state() === "failed" && link}>
         {(url) => <Button onClick={() => void copy(new URL(url(), publicOrigin()).href)}>{text.copyLink}</Button>}
       </Show>
       <Button kind="primary" disabled={state() === "loading"} onClick={() => void save()}>
@@ -54,8 +75,13 @@ function SaveDialog(props: { source: Blob | string; name: string; onClose: () =>
     </>
   );
   return (
-    <Dialog title={text.title} intro={<bdi>{name}</bdi>} actions={actions} onClose={onClose}>
-      <p role="status">{text[state()]}</p>
+    <Dialog
+      title={items.length > 1 ? files.saveAll : text.title}
+      intro={<bdi>{items.map(({ name }) => name).join(", ")}</bdi>}
+      actions={actions}
+      onClose={onClose}
+    >
+      <p role="status">{state() === "ready" && items.length > 1 ? text.allReady : text[state()]}</p>
       <Show when={state() === "loading"}>
         <progress class={styles.progress} value={progress()} aria-label={text.loading} />
       </Show>
@@ -64,11 +90,11 @@ function SaveDialog(props: { source: Blob | string; name: string; onClose: () =>
 }
 
 /** Show the dialog on any screen, also above another dialog. */
-export function openSaveDialog(source: Blob | string, name: string): void {
+export function openSaveDialog(items: SaveItem[], fallback?: Fallback): void {
   const host = document.body.appendChild(document.createElement("div"));
   const close = () => {
     dispose();
     host.remove();
   };
-  const dispose = render(() => <SaveDialog source={source} name={name} onClose={close} />, host);
+  const dispose = render(() => <SaveDialog items={items} fallback={fallback} onClose={close} />, host);
 }

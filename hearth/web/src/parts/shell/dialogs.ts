@@ -3,20 +3,22 @@ import { createSignal, type JSX } from "solid-js";
 import type { Shared } from "../../core/messages/shared.ts";
 import type { Emoji, Id, Message } from "../../core/api/types.ts";
 import type { Spot } from "../../ui/Menu.tsx";
+import type { ChannelTab } from "../guilds/channels/channelTabs.ts";
 
 export type Asked =
   | { kind: "add" }
   | { kind: "channel"; guildId: Id; parentId?: Id | null; isCategory?: boolean; sourceId?: Id }
-  | { kind: "edit"; channelId: Id }
+  | { kind: "edit"; channelId: Id; tab?: ChannelTab }
   | { kind: "invite"; channelId: Id }
   | { kind: "notify"; guildId?: Id; channelId?: Id }
   | { kind: "mute"; at: Spot; guildId?: Id; channelId?: Id }
-  | { kind: "moderate"; guildId: Id; userId: Id; what: "kick" | "ban" | "timeout" | "rename" }
+  | { kind: "moderate"; guildId: Id; userId: Id; what: "kick" | "ban" | "timeout" | "messages" | "rename"; reason?: string; seconds?: number }
   | { kind: "person"; guildId: Id; userId: Id }
   | { kind: "access"; guildId: Id; userId: Id }
   | { kind: "claim"; guildId: Id; authorId?: Id }
   | { kind: "viewAs"; guildId: Id }
   | { kind: "channelStatus"; channelId: Id }
+  | { kind: "voiceRoom"; channelId: Id }
   | { kind: "attachments"; message: Message }
   | { kind: "stage"; channelId: Id }
   | { kind: "thread"; channelId: Id; message?: Message }
@@ -31,9 +33,10 @@ export type Asked =
   | { kind: "folder"; folderId: number }
   | { kind: "remind"; message: Message }
   | { kind: "webhook"; message: Message }
+  | { kind: "roleMenu"; guildId: Id; message: Message }
   | { kind: "poll"; channelId: Id }
   | { kind: "voters"; message: Message }
-  | { kind: "forward"; message: Message }
+  | { kind: "forward"; messages: Message[]; onDone?: () => void }
   | { kind: "follow"; channelId: Id }
   | { kind: "soundboard" }
   | { kind: "report"; guildId?: Id; userId: Id; message?: Message }

@@ -2,7 +2,7 @@
 import { createEffect, createRoot } from "solid-js";
 import { createStore, produce } from "solid-js/store";
 import { carried } from "../../store/shell/carried.ts";
-import { session } from "../../store/users/session.ts";
+import { session, token } from "../../store/users/session.ts";
 
 const [drafts, setDrafts] = createStore<Record<string, string>>(carried("forms", (): Record<string, string> => ({ ...drafts })) ?? {});
 
@@ -28,9 +28,9 @@ export function draftOf(key: string, saved: () => string): Draft {
   });
 }
 
-// The next person who logs in must not see them.
+// The next person who logs in must not see them. A page starts logged out, until it has read its token.
 createRoot(() => {
   createEffect(() => {
-    if (session.phase === "out") setDrafts(produce((all) => Object.keys(all).forEach((key) => delete all[key])));
+    if (session.phase === "out" && !token()) setDrafts(produce((all) => Object.keys(all).forEach((key) => delete all[key])));
   });
 });

@@ -9,6 +9,7 @@ import { people } from "../../i18n/people.ts";
 import { shell } from "../../i18n/shell.ts";
 import { channels, isPrivate, isVoice, may, signedName } from "../../store/guilds/channels.ts";
 import { threadLinks } from "../../i18n/threadLinks.ts";
+import { inboxCount } from "../../store/notifications/counts.ts";
 import { chatting, pane, panel, place, setChatting, setPane, setPanel } from "../../store/shell/place.ts";
 import { membersOpen, setMembersOpen } from "../../store/shell/prefs.ts";
 import { calls, own } from "../../store/voice/voice.ts";
@@ -31,6 +32,8 @@ export interface HeaderCommand {
   /** `button` is the command's icon, or the button of the menu. */
   run: (button: HTMLElement) => void;
   pressed?: boolean;
+  /** The number on its badge. */
+  count?: () => number;
 }
 
 const showsMembers = () =>
@@ -53,7 +56,7 @@ function panelCommand(rank: number, icon: IconName, label: string, name: ReturnT
 /** Return the commands for a conversation, or for another page, in the order of their icons. */
 export function headerCommands(channel: Channel | undefined): HeaderCommand[] {
   // On phones, the inbox is a tab.
-  const inbox = narrow() ? [] : [panelCommand(Rank.FREQUENT, "at", text.inbox, "inbox")];
+  const inbox = narrow() ? [] : [{ ...panelCommand(Rank.ALWAYS, "at", text.inbox, "inbox"), count: inboxCount }];
   if (!channel) return inbox;
   const { id: channelId, guild_id: guildId, type } = channel;
   const commands: HeaderCommand[] = [];

@@ -3,14 +3,14 @@ import { batch } from "solid-js";
 import type { Id } from "../../core/api/types.ts";
 import { parsePlace } from "../../core/guilds/channels/route.ts";
 import { channels, isVoice } from "../../store/guilds/channels.ts";
-import { guilds } from "../../store/guilds/guilds.ts";
+import { guildList, guilds } from "../../store/guilds/guilds.ts";
 import { isAgeGated } from "../../store/moderation/ageGate.ts";
 import { isCatchingUp, setCatchingUp } from "../../store/notifications/catchUp.ts";
 import { chatting, homeTab, isOnScreen, pane, panel, place, setChatting, setPane, setPanel } from "../../store/shell/place.ts";
 import { isPageCovered } from "../../ui/cover.ts";
-import { type Entry, UNVISITED } from "../../ui/history/entries.ts";
+import { type Entry, UNVISITED, type ViewState } from "../../ui/history/entries.ts";
 import { media, narrow, tight, touch } from "../../ui/media.ts";
-import { findEarlier, goBackTo, insertBelow, path } from "../../ui/router.ts";
+import { findEarlier, goBackTo, insertBelow, navigate, path } from "../../ui/router.ts";
 
 /** "main" is what the path shows in the main window, and "outside" is any other path, such as the settings. */
 export type Page = "main" | "home" | "members" | "panel" | "catchUp" | "outside";
@@ -100,11 +100,28 @@ export function leadsToList(): boolean {
   return !entry || lists(entry, path());
 }
 
+const listView = (tab: "dms" | "communities"): ViewState => ({
+  ...UNVISITED,
+  isNarrow: true,
+  pane: "nav",
+  homeTab: tab,
+  panel: "none",
+  chatting: false,
+  catchUp: false,
+});
+
+export const HOME_PATH = "/channels/@me";
+
+/** Open Home. On a phone, its path alone shows Friends, which is right only while that page offers a first community. */
+export function goHome(options: { replace?: boolean } = {}): void {
+  navigate(HOME_PATH, { ...options, view: narrow() && guildList().length ? listView("dms") : undefined });
+}
+
 /** Put the list below a phone's page that has no origin, as after a link, so that Back stays in the app. */
 export function ensureOrigin(): void {
   if (!narrow() || topPage() !== "main" || origin()) return;
   const tab = guilds[place().guild ?? ""] ? "communities" : "dms";
-  insertBelow(tab, { ...UNVISITED, isNarrow: true, pane: "nav", homeTab: tab, panel: "none", chatting: false, catchUp: false });
+  insertBelow(tab, listView(tab));
 }
 
 /** Leave a phone's page for the one that it was opened from. */

@@ -9,7 +9,7 @@ import { people } from "../../i18n/people.ts";
 import { channelName, channels, isVoice } from "../../store/guilds/channels.ts";
 import { nameIn } from "../../store/guilds/guilds.ts";
 import { myId } from "../../store/users/session.ts";
-import { navigate } from "../../ui/router.ts";
+import { goHome } from "./pages.ts";
 import { closeDialog, confirm, type Question } from "./dialogs.ts";
 
 const text = dialogs.confirm;
@@ -48,7 +48,7 @@ export function askToLeaveGroup(group: Channel): void {
     text: text.group.text,
     action: text.group.action,
     async run() {
-      navigate("/channels/@me");
+      goHome();
       await closeDm(group.id);
       closeDialog();
     },
@@ -80,7 +80,7 @@ export function askToLeaveGuild(guild: Guild): void {
     typed: owner ? guild.name : undefined,
     async run() {
       await (owner ? deleteGuild(guild.id) : leaveGuild(guild.id));
-      navigate("/channels/@me", { replace: true });
+      goHome({ replace: true });
     },
   });
 }

@@ -86,6 +86,7 @@ const SECTIONS: Record<GuildTab, [icon: IconName, access: Access]> = {
   appeals: ["scales", anyOf("BAN_MEMBERS")],
   undo: ["restore", anyOf(...MODERATORS, "MANAGE_CHANNELS", "MANAGE_THREADS", "VIEW_AUDIT_LOG")],
   audit: ["log", anyOf("VIEW_AUDIT_LOG")],
+  automations: ["bolt", managers],
   bots: ["bot", managers],
   webhooks: ["link", anyOf("MANAGE_WEBHOOKS")],
   bridge: ["chat", importers],
@@ -118,7 +119,7 @@ const GUILD_PAGES: [heading: string, pages: Page[]][] = [
   [
     groups.advanced,
     [
-      { name: groups.integrations, tabs: ["bots", "webhooks", "bridge"] },
+      { name: groups.integrations, tabs: ["automations", "bots", "webhooks", "bridge"] },
       { name: groups.sharing, tabs: ["discovery", "template", "widget"] },
       { name: groups.data, tabs: ["retention", "export", "transfer"] },
     ],
@@ -150,6 +151,7 @@ export function pageOf(pageGroups: PageGroup[], tab: string): PageLink | undefin
 export interface SettingsSection {
   name: string;
   icon: IconName;
+  tab: string;
   path: string;
   /** The name of the page, if the section shares it with others. */
   page?: string;
@@ -163,6 +165,7 @@ export function settingsSections(guildId?: Id): SettingsSection[] {
     (page.sections ?? [page]).map(({ tab, name, icon }) => ({
       name,
       icon,
+      tab,
       path: `${base}/${tab}`,
       page: page.sections && page.name,
     })),

@@ -2,6 +2,7 @@
 import { createMemo, createSignal, For, type JSX, Show } from "solid-js";
 import { compare } from "../../core/api/snowflake.ts";
 import type { Channel } from "../../core/api/types.ts";
+import { home } from "../../i18n/home.ts";
 import { shell } from "../../i18n/shell.ts";
 import { threads as text } from "../../i18n/threads.ts";
 import { channelName, may } from "../../store/guilds/channels.ts";
@@ -13,6 +14,7 @@ import { Badge } from "../../ui/Badge.tsx";
 import { Icon } from "../../ui/Icon.tsx";
 import { follow } from "../../ui/router.ts";
 import tree from "../guilds/channels/ChannelTree.module.css";
+import { DraftMark, showsDraft } from "../guilds/channels/DraftMark.tsx";
 import { menuAt } from "./menuAt.tsx";
 import { isSecret, pathOf } from "./rights.ts";
 import { revealSelectedRows } from "../shell/keyboard/focus.ts";
@@ -54,7 +56,8 @@ function Row(props: { thread: Channel }): JSX.Element {
   if (place().channel === props.thread.id) revealSelectedRows();
   const count = () => mentionsIn(props.thread);
   const spoken = () => {
-    const name = channelName(props.thread);
+    const plain = channelName(props.thread);
+    const name = showsDraft(props.thread.id) ? home.hasDraft({ name: plain }) : plain;
     if (count()) return text.spoken({ name: shell.channels.mentions({ name, count: count() }) });
     return isUnread(props.thread) ? shell.channels.unread({ name: text.spoken({ name }) }) : text.spoken({ name });
   };
@@ -76,6 +79,7 @@ function Row(props: { thread: Channel }): JSX.Element {
           <Icon name="lock" size={14} />
         </Show>
         <span class="cut grow">{channelName(props.thread)}</span>
+        <DraftMark channelId={props.thread.id} />
         <Badge count={count()} class={tree.count} />
       </a>
       <menu.Button />

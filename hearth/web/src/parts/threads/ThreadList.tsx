@@ -1,5 +1,5 @@
 // The panel with the active and the archived threads of a channel.
-import { For, type JSX, Show } from "solid-js";
+import { type JSX, Show } from "solid-js";
 import type { Channel } from "../../core/api/types.ts";
 import { threadLinks } from "../../i18n/threadLinks.ts";
 import { threads as text } from "../../i18n/threads.ts";
@@ -19,6 +19,7 @@ import { followThread } from "./navigation.ts";
 import { mayStartPrivate, pathOf } from "./rights.ts";
 import styles from "./threads.module.css";
 import { createEntrySignal } from "../../ui/history/entries.ts";
+import { GradualFor } from "../../ui/Gradual.tsx";
 
 export default function ThreadList(props: { channel: Channel }): JSX.Element {
   const [which, setWhich] = createEntrySignal<"active" | "archived">("threads.which", "active");
@@ -38,7 +39,7 @@ export default function ThreadList(props: { channel: Channel }): JSX.Element {
       </div>
       <div class={panel.list}>
         <ul class={styles.cards} aria-busy={found.phase() === "loading"}>
-          <For each={found.threads()}>{(thread) => <Card thread={thread} />}</For>
+          <GradualFor each={found.threads()}>{(thread) => <Card thread={thread} />}</GradualFor>
         </ul>
         <ListEnd found={found} icon={archived() ? "archive" : "thread"} nothing={name().trim() ? text.list.noMatch : archived() ? text.list.noArchived : text.list.noActive} />
       </div>

@@ -1,7 +1,7 @@
 // A thread or post beside its channel, with its own timeline and composer.
 import { createEffect, type JSX, onMount, Show } from "solid-js";
 import { isUnmet, meetThread } from "../../actions/threads/meeting.ts";
-import { read } from "../../actions/messages/messages.ts";
+import { markChannelAsRead } from "../notifications/reading.ts";
 import { isThread } from "../../core/threads/threads.ts";
 import type { Channel, Id } from "../../core/api/types.ts";
 import { common } from "../../i18n/common.ts";
@@ -51,7 +51,7 @@ function Conversation(props: { thread: Channel }): JSX.Element {
   function onKeyDown(event: KeyboardEvent): void {
     if (event.key !== "Escape" || event.shiftKey || event.defaultPrevented || document.querySelector(OPEN)) return;
     event.stopPropagation();
-    read(props.thread.id);
+    markChannelAsRead(props.thread.id);
     closeThread();
   }
 

@@ -13,6 +13,7 @@ import { messages as words } from "../../i18n/messages.ts";
 import { Badge } from "../../ui/Badge.tsx";
 import { Icon } from "../../ui/Icon.tsx";
 import { follow } from "../../ui/router.ts";
+import { MessageContext } from "../messages/playback/slot.ts";
 import { Attachments } from "../messages/media/Attachments.tsx";
 import { AppMark, AuthorFace } from "../users/Face.tsx";
 import { Markdown } from "../messages/markup/Markdown.tsx";
@@ -74,7 +75,9 @@ function Starter(props: Props): JSX.Element {
             <Show when={first().content || !first().attachments.length}>
               <Markdown text={previewSource(first())} guildId={guildId()} />
             </Show>
-            <Attachments list={isMessageGated(first()) ? [] : first().attachments} />
+            <MessageContext.Provider value={first}>
+              <Attachments list={isMessageGated(first()) ? [] : first().attachments} />
+            </MessageContext.Provider>
           </Show>
         </div>
       )}

@@ -13,6 +13,8 @@ import { copy } from "../../ui/clipboard.ts";
 import type { MenuItem, Spot } from "../../ui/Menu.tsx";
 import { navigate } from "../../ui/router.ts";
 import { attempt } from "../../ui/toast.tsx";
+import { undoOffer } from "../../i18n/undoOffer.ts";
+import { sayWithUndo } from "../../ui/undoOffer.tsx";
 import { confirm, openDialog } from "../shell/dialogs.ts";
 import { copyIdItem } from "../shell/copyId.ts";
 import { muteItem } from "../notifications/muting.ts";
@@ -33,7 +35,12 @@ async function part(thread: Channel, action: () => Promise<void>): Promise<void>
 
 function leave(thread: Channel): void {
   const run = () => removeFromThread(thread.id, myId());
-  if (!isSecret(thread) || moderates(thread)) return void attempt(run);
+  const leaveWithUndo = async () => {
+    const done = undoOffer.leftThread({ name: channelName(thread) });
+    await run();
+    sayWithUndo(done, () => addToThread(thread.id, myId()));
+  };
+  if (!isSecret(thread) || moderates(thread)) return void attempt(leaveWithUndo);
   confirm({ title: text.leaveTitle({ name: channelName(thread) }), text: text.leaveText, action: text.thread.leave, run: () => part(thread, run) });
 }
 

@@ -6,7 +6,8 @@ import { messages as words } from "../../i18n/messages.ts";
 import { channelName } from "../../store/guilds/channels.ts";
 import { authorName, nameIn } from "../../store/guilds/guilds.ts";
 import { avatarIn } from "../../store/users/avatars.ts";
-import { statusOf, users } from "../../store/users/users.ts";
+import { knownStatusOf } from "../../store/users/strangers.ts";
+import { users } from "../../store/users/users.ts";
 import { Avatar } from "../../ui/Avatar.tsx";
 import styles from "../messages/Message.module.css";
 
@@ -17,7 +18,7 @@ export function Face(props: { id: string; guildId?: string; size?: number; statu
       name={nameIn(props.guildId, props.id)}
       src={avatarIn(props.guildId, users[props.id])}
       size={props.size}
-      status={props.status ? statusOf(props.id) : undefined}
+      status={props.status ? knownStatusOf(props.id, props.guildId) : undefined}
     />
   );
 }

@@ -1,5 +1,5 @@
 // A list of friends to choose from, with a search field.
-import { createSignal, For, type JSX, Show } from "solid-js";
+import { createMemo, createSignal, type JSX, Show } from "solid-js";
 import { Dynamic } from "solid-js/web";
 import { type Id, RelationshipType } from "../../core/api/types.ts";
 import { fold } from "../../core/text/words.ts";
@@ -8,6 +8,7 @@ import { nameIn } from "../../store/guilds/guilds.ts";
 import { relationships } from "../../store/users/relationships.ts";
 import { userName, users } from "../../store/users/users.ts";
 import { TextField } from "../../ui/Field.tsx";
+import { WindowedList } from "../../ui/WindowedList.tsx";
 import { Face } from "./Face.tsx";
 import styles from "./FriendPicker.module.css";
 
@@ -21,22 +22,24 @@ export function FriendPicker(props: { chosen: Id[]; onChange: (chosen: Id[]) => 
 /** Friends with a control each. In a `label` row, a click anywhere activates the control. */
 export function FriendList(props: { row: "label" | "div"; control: (id: Id) => JSX.Element; without?: Id[]; nobody?: string }): JSX.Element {
   const [query, setQuery] = createSignal("");
+  let list!: HTMLDivElement;
   const all = () =>
     Object.values(relationships)
       .filter((one) => one.type === RelationshipType.FRIEND && !props.without?.includes(one.id))
       .map((one) => ({ id: one.id, name: nameIn(undefined, one.id), username: users[one.id]?.username ?? "" }));
-  const found = () =>
+  const found = createMemo(() =>
     all()
       .filter((one) => [one.name, `@${one.username}`, userName(users[one.id])].some((name) => fold(name).includes(fold(query().trim()))))
       .sort((a, b) => a.name.localeCompare(b.name))
-      .map((one) => one.id);
+      .map((one) => one.id),
+  );
   return (
     <>
       <TextField type="search" label={text.find} value={query()} onInput={(event) => setQuery(event.currentTarget.value)} />
-      <ul class={styles.list}>
-        <For each={found()} fallback={<li class="soft">{(!all().length && props.nobody) || text.nobody}</li>}>
-          {(id) => (
-            <li>
+      <div ref={list} class={styles.list}>
+        <Show when={found().length} fallback={<p class="soft">{(!all().length && props.nobody) || text.nobody}</p>}>
+          <WindowedList each={found()} scroller={() => list}>
+            {(id) => (
               <Dynamic component={props.row} class={styles.friend}>
                 <Face id={id} size={32} status />
                 <span class="cut grow">{nameIn(undefined, id)}</span>
@@ -45,10 +48,10 @@ export function FriendList(props: { row: "label" | "div"; control: (id: Id) => J
                 </Show>
                 {props.control(id)}
               </Dynamic>
-            </li>
-          )}
-        </For>
-      </ul>
+            )}
+          </WindowedList>
+        </Show>
+      </div>
     </>
   );
 }

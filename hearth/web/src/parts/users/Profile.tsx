@@ -25,7 +25,7 @@ import { Markdown } from "../messages/markup/Markdown.tsx";
 import { hideProfile, type Shown } from "./profile.ts";
 import { ProfileNote } from "./ProfileNote.tsx";
 import { editProfile, messageUser, sendFriendRequest } from "./contact.ts";
-import { timeoutEnd } from "./memberItems.tsx";
+import { timeoutEnd } from "./timeouts.tsx";
 import { userMenuItems } from "./menuItems.ts";
 import styles from "./Profile.module.css";
 import { ProfileActivities } from "./ProfileActivities.tsx";

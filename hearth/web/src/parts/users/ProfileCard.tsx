@@ -2,7 +2,7 @@
 import { For, type JSX, Show } from "solid-js";
 import { otherNames } from "../../core/users/profile.ts";
 import type { Id } from "../../core/api/types.ts";
-import { statusOf } from "../../store/users/users.ts";
+import { knownStatusOf } from "../../store/users/strangers.ts";
 import { Avatar, hueOf } from "../../ui/Avatar.tsx";
 import { CustomStatus } from "./CustomStatus.tsx";
 import styles from "./Profile.module.css";
@@ -20,7 +20,7 @@ export function ProfileCard(props: {
   color?: string;
   children: JSX.Element;
 }): JSX.Element {
-  const status = () => (hasAccount(props.id) ? statusOf(props.id) : undefined);
+  const status = () => (hasAccount(props.id) ? knownStatusOf(props.id) : undefined);
   return (
     <div class={styles.card} style={{ "--accent": props.color || `oklch(0.6 0.09 ${hueOf(props.id)})` }}>
       <div class={styles.banner} data-banner>

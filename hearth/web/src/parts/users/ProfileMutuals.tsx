@@ -1,10 +1,11 @@
 // The friends and communities that the viewer has in common with a user.
-import { For, type JSX, Show } from "solid-js";
+import { type JSX, Show } from "solid-js";
 import { iconUrl } from "../../core/api/cdn.ts";
 import type { UserProfile } from "../../core/users/profile.ts";
 import { userProfile } from "../../i18n/userProfile.ts";
 import { guilds, nameIn } from "../../store/guilds/guilds.ts";
 import { Avatar } from "../../ui/Avatar.tsx";
+import { GradualFor } from "../../ui/Gradual.tsx";
 import { Face } from "./Face.tsx";
 import { goTo } from "./contact.ts";
 import styles from "./Profile.module.css";
@@ -12,6 +13,7 @@ import row from "./UserButton.module.css";
 import { UserButton } from "./UserButton.tsx";
 
 const text = userProfile.card;
+const STEP = 25;
 
 export function ProfileMutuals(props: { profile: UserProfile }): JSX.Element {
   const friends = () => props.profile.mutual_friends ?? [];
@@ -21,27 +23,27 @@ export function ProfileMutuals(props: { profile: UserProfile }): JSX.Element {
       <Show when={friends().length}>
         <details>
           <summary>{text.mutualFriends({ count: friends().length })}</summary>
-          <For each={friends()}>
+          <GradualFor each={friends()} step={STEP}>
             {({ id }) => (
               <UserButton id={id}>
                 <Face id={id} size={24} />
                 <bdi class="cut">{nameIn(undefined, id)}</bdi>
               </UserButton>
             )}
-          </For>
+          </GradualFor>
         </details>
       </Show>
       <Show when={communities().length}>
         <details>
           <summary>{text.mutualGuilds({ count: communities().length })}</summary>
-          <For each={communities()}>
+          <GradualFor each={communities()} step={STEP}>
             {(guild) => (
               <button type="button" class={row.user} onClick={() => goTo(`/channels/${guild.id}`)}>
                 <Avatar id={guild.id} name={guild.name} src={iconUrl(guild)} size={24} square />
                 <bdi class="cut">{guild.name}</bdi>
               </button>
             )}
-          </For>
+          </GradualFor>
         </details>
       </Show>
     </div>

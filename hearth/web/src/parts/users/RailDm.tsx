@@ -10,7 +10,6 @@ import { atPointer, type Spot } from "../../ui/Menu.tsx";
 import { longPress } from "../../ui/press.ts";
 import { follow } from "../../ui/router.ts";
 import { PrivateFace } from "./Face.tsx";
-import { closeConversation } from "../messages/dms/PrivateList.tsx";
 import styles from "../guilds/Rail.module.css";
 
 const PrivateMenu = lazy(() => import("../messages/dms/PrivateMenu.tsx"));
@@ -19,7 +18,6 @@ export function RailDm(props: { channel: Channel }): JSX.Element {
   const { channel } = props;
   const [menu, setMenu] = createSignal<Spot | null>(null);
   const openMenu = (x: number, y: number) => setMenu(atPointer(x, y));
-  const remove = () => closeConversation(channel.id);
   return (
     <li>
       <a
@@ -28,6 +26,7 @@ export function RailDm(props: { channel: Channel }): JSX.Element {
         aria-label={`${channelName(channel)}, ${shell.direct.unread({ count: mentionsIn(channel) })}`}
         draggable={false}
         data-unread
+        data-mentions={mentionsIn(channel)}
         data-tip={channelName(channel)}
         data-tip-at="end"
         onClick={follow}
@@ -41,9 +40,7 @@ export function RailDm(props: { channel: Channel }): JSX.Element {
         <Badge count={mentionsIn(channel)} class={styles.badge} />
       </a>
       <Suspense>
-        <Show when={menu()}>
-          {(at) => <PrivateMenu channel={channel} at={at()} onRemove={remove} onClose={() => setMenu(null)} />}
-        </Show>
+        <Show when={menu()}>{(at) => <PrivateMenu channel={channel} at={at()} onClose={() => setMenu(null)} />}</Show>
       </Suspense>
     </li>
   );

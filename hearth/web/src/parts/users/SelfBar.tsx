@@ -8,6 +8,7 @@ import { shell } from "../../i18n/shell.ts";
 import { me, myId, seemsConnected, session } from "../../store/users/session.ts";
 import { settings } from "../../store/users/settings.ts";
 import { userName } from "../../store/users/users.ts";
+import { waysIn } from "../../store/users/waysIn.ts";
 import { isMuted } from "../../store/voice/voice.ts";
 import { deafened, muted } from "../../store/voice/voiceDevice.ts";
 import { StatusSign } from "../../ui/Avatar.tsx";
@@ -16,6 +17,7 @@ import { below, Menu, type MenuItem, type Spot } from "../../ui/Menu.tsx";
 import { navigate } from "../../ui/router.ts";
 import { attempt } from "../../ui/toast.tsx";
 import { createCallMenu } from "../voice/menuTrigger.tsx";
+import { addDevice } from "./addDevice.ts";
 import { CustomStatus } from "./CustomStatus.tsx";
 import { openDialog } from "../shell/dialogs.ts";
 import { Face } from "./Face.tsx";
@@ -33,13 +35,14 @@ const now = () => settings.status;
 export const customStatusItem = (): MenuItem => ({ text: settings.custom_status ? people.status.change : people.status.set, icon: "smile", apart: true, run: () => openDialog({ kind: "status" }) });
 
 export const statusItems = (): MenuItem[] => [
-  ...STATUSES.map((status) => ({ text: text[status], sign: <StatusSign class={styles.sign} status={status === "invisible" ? "offline" : status} />, checked: now() === status, run: () => void attempt(() => setStatus(status)) })),
+  ...STATUSES.map((status) => ({ text: text[status], get sign() { return <StatusSign class={styles.sign} status={status === "invisible" ? "offline" : status} />; }, checked: now() === status, run: () => void attempt(() => setStatus(status)) })),
   customStatusItem(),
   ...(settings.custom_status ? [{ text: people.status.remove, icon: "close" as const, run: () => void attempt(() => setCustomStatus(null)) }] : []),
 ];
 
 export const accountItems = (): MenuItem[] => [
   { text: profile.edit, icon: "pencil" as const, apart: true, run: () => navigate("/settings/profile") },
+  { text: shell.addDevice, icon: "mobile" as const, hidden: waysIn()?.ssoOnly, run: addDevice },
   { text: shell.settings, icon: "gear" as const, run: () => navigate("/settings") },
   ...(me().operator ? [{ text: shell.console, icon: "shield" as const, run: () => navigate("/console") }] : []),
   copyIdItem("user", myId()),

@@ -1,4 +1,4 @@
-// The marks after a name: the role icon, the owner's crown and the bot tag.
+// The marks after a name: the role icon, a timeout, the owner's crown and the bot tag.
 import { type JSX, Show } from "solid-js";
 import type { Id } from "../../core/api/types.ts";
 import { profile } from "../../i18n/profile.ts";
@@ -7,6 +7,7 @@ import { guilds } from "../../store/guilds/guilds.ts";
 import { users } from "../../store/users/users.ts";
 import { Icon } from "../../ui/Icon.tsx";
 import { memberRoleIcon } from "../guilds/roles/RoleIcon.tsx";
+import { timeoutMark } from "./timeouts.tsx";
 import styles from "./UserBadges.module.css";
 
 export function UserBadges(props: { id: Id; guildId?: Id; ownerId?: Id | null }): JSX.Element {
@@ -14,6 +15,7 @@ export function UserBadges(props: { id: Id; guildId?: Id; ownerId?: Id | null })
   return (
     <>
       {memberRoleIcon(props.guildId, props.id)}
+      {timeoutMark(props.guildId, props.id)}
       <Show when={(props.ownerId ?? guilds[props.guildId ?? ""]?.owner_id) === props.id}>
         <span class={styles.crown} role="img" aria-label={owner()} data-tip={owner()}>
           <Icon name="crown" size={14} />

@@ -5,10 +5,20 @@ import { settings } from "../../i18n/settings.ts";
 import { outbox } from "../../store/messages/outbox.ts";
 import { readAll } from "../../store/shell/kept.ts";
 import { myId } from "../../store/users/session.ts";
+import { finishDeletions, hasWaitingDeletions } from "../messages/undo.ts";
 import { confirm, dropQuestion } from "../shell/dialogs.ts";
 
-/** Log out, but ask first if any tab has unsent messages or edits. */
+/** A silent server must not hold up a logout. */
+const MAX_DELETION_WAIT_MS = 1000;
+
+/** Log out, but first send the deletions that could still be undone, and ask if any tab has unsent messages or edits. */
 export function askToLogOut(): void {
+  if (!hasWaitingDeletions()) return logOutOrAsk();
+  const timeout = new Promise((done) => setTimeout(done, MAX_DELETION_WAIT_MS));
+  void Promise.race([finishDeletions(), timeout]).then(logOutOrAsk);
+}
+
+function logOutOrAsk(): void {
   const stored = Object.keys(readAll(`outbox.${myId()}.`));
   if (!outbox.length && !stored.length && !hasStoredEdits()) return void logOut();
   confirm({

@@ -6,7 +6,6 @@ import { userProfile } from "../../i18n/userProfile.ts";
 import { guilds, memberOf } from "../../store/guilds/guilds.ts";
 import { myId } from "../../store/users/session.ts";
 import type { MenuItem } from "../../ui/Menu.tsx";
-import { isFuture } from "../../store/time/clock.ts";
 import { attempt } from "../../ui/toast.tsx";
 import { afterDryRun } from "../moderation/members/dryRun.tsx";
 import { givableRoles, isModerator } from "../moderation/members/rights.ts";
@@ -14,17 +13,12 @@ import { openDialog } from "../shell/dialogs.ts";
 import type { Section } from "../shell/sections.ts";
 import { RoleDot } from "../guilds/roles/RoleDot.tsx";
 import { moderationRights } from "./rights.ts";
+import { timeoutEnd } from "./timeouts.tsx";
 import { mayIn } from "../../store/guilds/channels.ts";
 
 const text = userProfile.menu;
 
 const BYPASSES_VERIFICATION = 1 << 2;
-
-/** Return the end of a running timeout in Unix milliseconds. */
-export function timeoutEnd(guildId: Id | undefined, userId: Id): number | undefined {
-  const until = memberOf(guildId, userId)?.communication_disabled_until;
-  return until && isFuture(Date.parse(until)) ? Date.parse(until) : undefined;
-}
 
 export function roleItems(guildId: Id, userId: Id): MenuItem[] {
   const member = memberOf(guildId, userId);

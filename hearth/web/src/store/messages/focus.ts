@@ -12,3 +12,6 @@ export const [confirmedFocus, setConfirmedFocus] = createSignal<Viewed>({});
 
 /** Whether the page has been hidden for so long that it no longer follows what it shows. */
 export const [isDormant, setDormant] = createSignal(false);
+
+/** The channels whose newest message a list shows. */
+export const [previewed, setPreviewed] = createSignal<Id[]>([]);

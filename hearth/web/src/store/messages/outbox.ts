@@ -26,8 +26,6 @@ export interface Outgoing {
   at: number;
   /** The newest message in the timeline at that time. Later ones stay unread. */
   writtenAfter?: Id;
-  /** Written outside its conversation, like a forward's comment. It then marks nothing as read. */
-  isOffScreen?: boolean;
   files?: SentFile[];
   /** Files are still being uploaded for it. */
   uploading?: boolean;
@@ -100,12 +98,39 @@ function save(name: string, value: Outgoing | string | null | undefined): void {
   trackUnsaved(value && !isKept ? [...others, name] : others);
 }
 
+const byTime = (a: Outgoing, b: Outgoing) => a.at - b.at;
+
+/** Return the unsent messages of all tabs, the oldest first. */
+const storedMessages = (userId: Id) => Object.values(readAll<Outgoing>(`outbox.${userId}.`)).sort(byTime);
+
+/** Add stored messages to this tab's queue, in the order of writing. */
+function merge(stored: Outgoing[]): void {
+  const missing = stored.filter((one) => !outbox.some((here) => here.nonce === one.nonce));
+  if (missing.length) setOutbox((here) => [...here, ...missing].sort(byTime));
+}
+
+/** Return a time of writing that is after all of a channel's unsent messages. Each tab has its own estimate of `now`. */
+export function nextWritingTime(channelId: Id, now: number): number {
+  const unsent = [...outbox, ...storedMessages(myId())].filter((one) => one.channel_id === channelId);
+  return Math.max(now, ...unsent.map((one) => one.at + 1));
+}
+
+/** Queue what other tabs have written before this tab's messages. Waiting for those tabs won't do: they may be frozen. */
+export function adoptEarlier(channelId: Id): void {
+  const newest = outgoingIn(channelId).findLast((one) => !one.failed);
+  if (!newest) return;
+  const earlier = storedMessages(myId()).filter((one) => one.channel_id === channelId && !one.failed && one.at < newest.at);
+  // An upload stays with its tab, and so do the messages that wait for it.
+  const uploadAt = earlier.find((one) => one.uploading)?.at ?? Infinity;
+  merge(earlier.filter((one) => !one.uploading && !(one.inOrder && one.at > uploadAt)));
+}
+
 /** Bring back messages and drafts that this person left behind. */
 export function restore(userId: Id): void {
-  const left = Object.values(readAll<Outgoing>(`outbox.${userId}.`)).sort((a, b) => a.at - b.at);
+  const left = storedMessages(userId);
   const lost = (one: Outgoing) => one.uploading && !hasUploads(userId, one.nonce);
   const back = left.map((one) => (lost(one) ? { ...one, uploading: undefined, failed: composer.files.closed } : one));
-  setOutbox((here) => [...here, ...back.filter((one) => !here.some((each) => each.nonce === one.nonce))]);
+  merge(back);
   const stored = Object.entries(readAll<string>(`draft.${userId}.`));
   // A full storage has only an older version of a draft.
   setDrafts(Object.fromEntries(stored.filter(([channelId]) => !untrack(unsaved).includes(`draft.${userId}.${channelId}`))));

@@ -31,6 +31,8 @@ export interface Search {
   unavailable?: Id[];
   unindexed?: Id[];
   isBehind?: boolean;
+  /** Whether other places have results, if this one has none. Undefined if the server couldn't tell. */
+  elsewhere?: boolean;
   /** Whether the results are from an earlier session, so that events about them may have been missed. */
   isStale?: boolean;
 }

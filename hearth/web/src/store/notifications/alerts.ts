@@ -14,6 +14,8 @@ export interface Preferences {
   delay_s: number;
   quiet_hours: QuietHours[];
   time_zone: string;
+  /** Whether `time_zone` follows the device in use. */
+  automatic_time_zone: boolean;
   /** People who notify during quiet hours too. */
   allowed_user_ids: Id[];
   /** Whether notifications have the text of the message. */
@@ -22,7 +24,7 @@ export interface Preferences {
 }
 
 const STANDARD: Preferences = {
-  keywords: [], delay_s: 60, quiet_hours: [], time_zone: "UTC", allowed_user_ids: [], show_text: true, mail: "hourly",
+  keywords: [], delay_s: 60, quiet_hours: [], time_zone: "UTC", automatic_time_zone: true, allowed_user_ids: [], show_text: true, mail: "hourly",
 };
 
 const [preferences, setPreferences] = createStore<Preferences>({ ...STANDARD });

@@ -1,11 +1,18 @@
 // The numbers that stand for several rows. Each is the sum of the badges in the list that it leads to.
-import { privateList } from "../guilds/channels.ts";
+import { createMemo, createRoot } from "solid-js";
+import { channels, isPrivate } from "../guilds/channels.ts";
 import { friendRequestCount } from "../users/relationships.ts";
 import { mentionsIn, totalMentions } from "./reads.ts";
 
-const unreadDms = () => privateList().reduce((total, channel) => total + mentionsIn(channel), 0);
+function countUnreadDms(): number {
+  const dms = Object.values(channels).filter(isPrivate);
+  return dms.reduce((total, channel) => total + mentionsIn(channel), 0);
+}
 
-/** Return the number on the DMs tab: unread messages and friend requests. */
+/** It outlives the header, which would count hundreds of DMs again at each change of channel. */
+const unreadDms = createRoot(() => createMemo(countUnreadDms));
+
+/** Return the number on the Home tab: unread DMs and friend requests. */
 export const dmCount = (): number => unreadDms() + friendRequestCount();
 
 /** Return the number on the Inbox tab: unread mentions in communities. */

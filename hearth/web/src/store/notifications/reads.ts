@@ -11,6 +11,7 @@ import { guilds, memberOf } from "../guilds/guilds.ts";
 import { hasOwnKeyword, isUserMessage, preferenceChanges } from "./alerts.ts";
 import { mutedChannel, mutedGuild, suppressed } from "./notify.ts";
 import { isBlocked } from "../users/relationships.ts";
+import { own } from "../voice/voice.ts";
 import { myId } from "../users/session.ts";
 import { type Audience, invalidateRecount, markStale } from "./stale.ts";
 
@@ -60,6 +61,8 @@ export function isNewIn(channel: Channel, id: Id | null | undefined): boolean {
 /** Return whether a channel is shown as unread. */
 export function isUnread(channel: Channel): boolean {
   if (mentionsIn(channel) > 0) return true;
+  // The chat of a voice room concerns only its callers.
+  if (channel.temporary && own.channelId !== channel.id) return false;
   return hasNews(channel) && !mutedChannel(channel);
 }
 
@@ -73,8 +76,8 @@ function trackUnread() {
   const track = (channel: Channel) => ({ channel, count: createMemo(() => (isUnread(channel) ? mentionsIn(channel) : -1)) });
   const all = createMemo(mapArray(() => Object.values(channels), track));
   return createMemo(() => {
-    const byGuild: Record<Id, (() => number)[]> = {};
-    for (const { channel, count } of all()) (byGuild[channel.guild_id ?? ""] ??= []).push(count);
+    const byGuild: Record<Id, ReturnType<typeof track>[]> = {};
+    for (const one of all()) (byGuild[one.channel.guild_id ?? ""] ??= []).push(one);
     return byGuild;
   });
 }
@@ -82,10 +85,18 @@ function trackUnread() {
 /** Created on first use, so that a phone's first messages don't wait for it. */
 let unreadByGuild: ReturnType<typeof trackUnread> | undefined;
 
+const tracked = () => (unreadByGuild ??= createRoot(trackUnread, null))();
+
+/** Return the channels that are shown as unread. A read mark that changes no badge doesn't update the caller. */
+export function allUnread(): { channel: Channel; mentions: number }[] {
+  const all = Object.values(tracked()).flat();
+  return all.flatMap(({ channel, count }) => (count() < 0 ? [] : { channel, mentions: count() }));
+}
+
 /** Return the badge of a guild in the rail. */
 export function guildBadge(guildId: Id): Badge {
-  const counts = (unreadByGuild ??= createRoot(trackUnread, null))()[guildId] ?? [];
-  const unread = counts.map((count) => count()).filter((count) => count >= 0);
+  const counts = tracked()[guildId] ?? [];
+  const unread = counts.map(({ count }) => count()).filter((count) => count >= 0);
   const mentions = unread.reduce((total, count) => total + count, 0);
   return { unread: mentions > 0 || (unread.length > 0 && !mutedGuild(guildId)), mentions };
 }
@@ -254,6 +265,7 @@ export const reducers: Reducers = {
     invalidateRecount(channel.id);
     uncountMentions(channel.id, [d.message_id], "user");
   },
+  RECENT_MENTION_RESTORE: (d: { channel_id: Id }) => markStale(d.channel_id, "user"),
   MESSAGES_RESTORE: (d: { channel_id: Id }) => markStale(d.channel_id),
   THREAD_UPDATE(d: Channel) {
     // READY has no read state of archived threads. When one comes back, its earlier messages count as read until the recount.

@@ -7,6 +7,8 @@ export type Theme = "system" | "dark" | "light" | "midnight" | "contrast";
 export type Density = "cosy" | "compact";
 
 export const [theme, setTheme] = remembered<Theme>("theme", "system");
+/** The accent color's hue in OKLCH, or null for Hearth's orange. */
+export const [accent, setAccent] = remembered<number | null>("accent", null);
 export const [density, setDensity] = remembered<Density>("density", "cosy");
 /** Text size in percent of the browser's default. */
 export const [scale, setScale] = remembered<number>("scale", 100);
@@ -46,7 +48,7 @@ export const [pastHints, setPastHints] = remembered<string[]>("hints", []);
 export const [originalPhotos, setOriginalPhotos] = remembered("originalPhotos", false);
 
 /** Settings of the device, which a log-out keeps. */
-export const DEVICE = ["language", "formats", "theme", "density", "scale", "gifAutoplay", "developerMode", "members", "keys", "hints", "originalPhotos"];
+export const DEVICE = ["language", "formats", "theme", "accent", "density", "scale", "gifAutoplay", "developerMode", "members", "keys", "hints", "originalPhotos"];
 
 /** Colours of the browser's own bars by theme. The page itself names those of the system's theme. */
 const BARS: Partial<Record<Theme, string>> = { dark: "#141210", light: "#e9e2d9", midnight: "#000000" };
@@ -64,6 +66,8 @@ export function applyPrefs(): void {
       if (shown === "system") delete root.dataset.theme;
       else root.dataset.theme = shown;
       for (const [bar, own] of bars) bar.content = BARS[shown] ?? own;
+      root.toggleAttribute("data-accent", accent() !== null);
+      root.style.setProperty("--hue", String(accent() ?? ""));
       root.dataset.density = density();
       root.style.fontSize = scale() === 100 ? "" : `${scale()}%`;
     });

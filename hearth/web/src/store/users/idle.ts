@@ -16,8 +16,12 @@ const [isIdle, setIdle] = createSignal(false);
 export { isIdle };
 
 const [isPutAway, setPutAway] = createSignal(false);
+const [isFrozen, setFrozen] = createSignal(false);
 
-/** Return whether pushes must take over. A phone can freeze a hidden page at any moment. */
+/** Return whether the page's scripts may stop without notice. A phone can freeze a hidden page at any moment. */
+export const mayBeFrozen = (): boolean => isPutAway() || isFrozen();
+
+/** Return whether pushes must take over. */
 export const isAway = (): boolean => isIdle() || isPutAway();
 
 /** When the visible page last ran. Null while it's hidden, because browsers then slow down its timers. */
@@ -59,6 +63,8 @@ export function watchInput(): void {
   // Capturing also catches the events of the document.
   addEventListener("visibilitychange", followVisibility, true);
   addEventListener("freeze", () => setIdle(true), true);
+  addEventListener("freeze", () => setFrozen(true), true);
+  addEventListener("resume", () => setFrozen(false), true);
   used();
   followVisibility();
   // A page that loads a newer client by itself is no sign of a person.

@@ -55,6 +55,17 @@ export function createLoadReporter(): (error?: unknown, retry?: () => unknown) =
   return (error, retry) => void setOutcome({ error, retry });
 }
 
+const [outageBanners, setOutageBanners] = createSignal(0);
+
+/** Declare that the calling component says that the page is offline, so that no failed load repeats it. */
+export function showOutage(): void {
+  setOutageBanners((count) => count + 1);
+  onCleanup(() => setOutageBanners((count) => count - 1));
+}
+
+/** Return whether a banner already gives the reason for an error. */
+export const isExplained = (error: unknown): boolean => outageBanners() > 0 && isTransient(error);
+
 type Filter = (load: Load) => boolean;
 const [inline, setInline] = createSignal<Filter[]>([]);
 
@@ -64,6 +75,9 @@ export function showInline(filter: Filter): void {
   onCleanup(() => setInline((all) => all.filter((other) => other !== filter)));
 }
 
+/** Missing code is reported even offline, because it leaves a click without any effect. */
+const isReported = (load: Load) => load.kind === "code" || (load.kind === "data" && !isExplained(load.error()));
+
 /** Return the failures that no component shows. */
 export const unreportedFailures = (): Load[] =>
-  failures().filter((load) => load.kind !== "background" && !inline().some((shows) => shows(load)));
+  failures().filter((load) => isReported(load) && !inline().some((shows) => shows(load)));

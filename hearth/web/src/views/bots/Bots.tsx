@@ -53,6 +53,7 @@ export default function Bots(props: { guildId: Id }): JSX.Element {
             {(bot) => <Card guildId={props.guildId} bot={bot} capped={capped()} />}
           </For>
         </ul>
+        <p class="soft">{text.builtIn({ link: <a href={`/settings/guild/${props.guildId}/automations`} onClick={follow}>{settings.communityTabs.automations}</a> })}</p>
         <p class="soft">{text.own({ link: <a href="/settings/applications" onClick={follow}>{text.ownLink}</a> })}</p>
         <Show when={mayIn(props.guildId, "MANAGE_WEBHOOKS")}>
           <p class="soft">{text.webhooks({ link: <a href={`/settings/guild/${props.guildId}/webhooks`} onClick={follow}>{text.webhooksLink}</a> })}</p>

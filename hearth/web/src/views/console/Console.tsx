@@ -65,6 +65,7 @@ function Frame(): JSX.Element {
         title={text.title}
         label={text.title}
         base="/console"
+        area="console"
         groups={pageGroups()}
         currentTab={page().name}
         closeLabel={text.close}

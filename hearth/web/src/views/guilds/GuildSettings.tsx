@@ -31,6 +31,7 @@ import { InviteRow } from "../../parts/guilds/InviteRow.tsx";
 import { inviteItems } from "../../parts/guilds/guildItems.ts";
 import { dialog } from "../../parts/shell/dialogs.ts";
 import Roles from "./Roles.tsx";
+import Automations from "./automations/Automations.tsx";
 import Bots from "../bots/Bots.tsx";
 import Emojis from "../messages/Emojis.tsx";
 import Stickers from "../messages/Stickers.tsx";
@@ -77,6 +78,7 @@ const VIEWS: Record<GuildTab, Component<{ guildId: Id }>> = {
   appeals: Appeals,
   undo: Undo,
   audit: AuditLog,
+  automations: Automations,
   bots: Bots,
   webhooks: Webhooks,
   bridge: Bridge,

@@ -57,7 +57,8 @@ export function SettingSwitch(props: Props<boolean>): JSX.Element {
 export function channelOptions(guildId: Id, types: number[], selectedId: Id, noneLabel: string): Options {
   const options: Options = [["", noneLabel]];
   for (const channel of channelTree(guildId).flatMap((branch) => branch.channels)) {
-    if (types.includes(channel.type)) options.push([channel.id, placeName(channel)]);
+    if (types.includes(channel.type) && !channel.temporary && !channel.creates_rooms)
+      options.push([channel.id, placeName(channel)]);
   }
   if (!options.some(([id]) => id === selectedId)) options.push([selectedId, community.defaults.hidden]);
   return options;

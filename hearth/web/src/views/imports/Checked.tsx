@@ -1,5 +1,5 @@
 // The result of an import's check, and the choices before its start.
-import { createSignal, For, type JSX, Show } from "solid-js";
+import { createSignal, type JSX, Show } from "solid-js";
 import { bytes } from "../../core/time/duration.ts";
 import { type Check, roughly } from "../../core/imports/imports.ts";
 import { imports } from "../../i18n/imports.ts";
@@ -12,6 +12,7 @@ import styles from "./Imports.module.css";
 import type { Steer } from "./One.tsx";
 import { Amounts, Failure, Losses, Note } from "./pieces.tsx";
 import { protectForm } from "../../ui/unsaved/forms.ts";
+import { GradualFor } from "../../ui/Gradual.tsx";
 
 const text = imports.check;
 
@@ -63,7 +64,7 @@ export function Checked(props: { check: Check; live: boolean; steer: Steer; onDi
                 <Choice tall label={text.access({ count: count() })} value={access()} options={[["open", text.open], ["hidden", text.hide]]} onChange={setAccess} />
                 <p class={`${styles.hint} soft small`}>{text.openHint}</p>
                 <ul class={styles.names}>
-                  <For each={props.check.closed_channels}>{(one) => <li>#{one.name}</li>}</For>
+                  <GradualFor each={props.check.closed_channels}>{(one) => <li>#{one.name}</li>}</GradualFor>
                 </ul>
               </div>
             )}

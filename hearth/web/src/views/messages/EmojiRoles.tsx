@@ -5,7 +5,6 @@ import type { Emoji, Id } from "../../core/api/types.ts";
 import { community } from "../../i18n/community.ts";
 import { communitySettings as text } from "../../i18n/communitySettings.ts";
 import { AccessList } from "../../parts/guilds/channels/AccessList.tsx";
-import { roles } from "../../store/guilds/guilds.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
 import { attempt } from "../../ui/toast.tsx";
@@ -13,7 +12,8 @@ import { attempt } from "../../ui/toast.tsx";
 export function EmojiRoles(props: { guildId: Id; emoji: Emoji }): JSX.Element {
   const [selected, setSelected] = createSignal<Id[]>();
   const title = () => text.emojiRoles({ name: props.emoji.name ?? "" });
-  const saved = () => props.emoji.roles?.filter((id) => id !== props.guildId && roles[props.guildId]?.[id]) ?? [];
+  // A deleted role still limits the emoji, and the role of everyone lifts all limits.
+  const saved = () => (props.emoji.roles?.includes(props.guildId) ? [] : (props.emoji.roles ?? []));
   const close = () => setSelected(undefined);
   const save = (roleIds: Id[]) => setEmojiRoles(props.guildId, props.emoji.id as Id, roleIds).then(close);
   return (

@@ -6,6 +6,7 @@ import { audit } from "../../i18n/audit.ts";
 import { undo as text } from "../../i18n/undo.ts";
 import styles from "./Undo.module.css";
 import { inOrder, sentenceOf, valuesOf } from "./undoWords.ts";
+import { GradualFor } from "../../ui/Gradual.tsx";
 
 /** Effects that are shown at once. */
 const FIRST = 4;
@@ -20,7 +21,7 @@ export function UndoEffects(props: { action: Action; guildId: Id; id?: string; c
       <Show when={rest().length}>
         <details open={rest().some(({ outlook }) => outlook === "changed" || outlook === "forbidden")}>
           <summary>{text.moreEffects({ count: rest().length })}</summary>
-          <For each={rest()}>{(effect) => <One effect={effect} guildId={props.guildId} />}</For>
+          <GradualFor each={rest()}>{(effect) => <One effect={effect} guildId={props.guildId} />}</GradualFor>
         </details>
       </Show>
       <Show when={props.action.reason}>{(reason) => <q class="soft small">{reason()}</q>}</Show>

@@ -3,6 +3,7 @@ import type { JSX } from "solid-js";
 import { notifications as text } from "../../i18n/notifications.ts";
 import { Here } from "../../parts/notifications/Here.tsx";
 import { Quiet } from "../../parts/notifications/Quiet.tsx";
+import { TimeZone } from "../../parts/notifications/TimeZone.tsx";
 import { What } from "../../parts/notifications/What.tsx";
 import { Why } from "../../parts/notifications/Why.tsx";
 import styles from "../settings/Settings.module.css";
@@ -15,6 +16,7 @@ export default function Notifications(): JSX.Element {
       <Here />
       <What />
       <Quiet />
+      <TimeZone />
       <Why />
     </div>
   );

@@ -8,6 +8,7 @@ import { InstallApp } from "../../parts/shell/hints/InstallApp.tsx";
 import { TrustedDomains } from "../../parts/messages/markup/TrustedDomains.tsx";
 import { density, developerMode, emoticons, scale, setDensity, setDeveloperMode, setEmoticons, setGifAutoplay, setScale, setTheme, theme } from "../../store/shell/prefs.ts";
 import { Choice, Switch } from "../../ui/Field.tsx";
+import { AccentPicker } from "./AccentPicker.tsx";
 import { AppearancePreview } from "./AppearancePreview.tsx";
 import { FormatPicker } from "./FormatPicker.tsx";
 import { LanguagePicker } from "./LanguagePicker.tsx";
@@ -28,6 +29,7 @@ export function Appearance(): JSX.Element {
         options={[["system", words.system], ["light", words.light], ["dark", words.dark], ["midnight", words.midnight], ["contrast", words.contrast]]}
         onChange={setTheme}
       />
+      <AccentPicker />
       <Choice label={words.density} value={density()} options={[["cosy", words.cosy], ["compact", words.compact]]} onChange={setDensity} />
       <Choice
         label={words.size}

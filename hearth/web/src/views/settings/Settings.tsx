@@ -93,7 +93,7 @@ export default function Settings(): JSX.Element {
         label={text.title}
         base={base()}
         groups={groups()}
-        loadTexts={guildId() ? async () => (await import("./guildPageTexts.ts")).GUILD_PAGE_TEXTS : undefined}
+        area={guildId() ? "guild" : application() ? undefined : "user"}
         currentTab={tab()}
         parent={application() && { path: "/settings/applications", name: text.applicationTabs.all }}
         actions={actions}

@@ -11,6 +11,8 @@ import { createResource } from "../../ui/loading/resource.ts";
 import { narrow } from "../../ui/media.ts";
 import { follow, match, navigateUp, path } from "../../ui/router.ts";
 import { type PageGroup, pageOf } from "../../parts/shell/settingsPages.ts";
+import { revealSetting } from "../../parts/shell/revealSetting.ts";
+import { loadSettingsIndex } from "../../parts/shell/settingsIndex.ts";
 import { searchPages } from "./searchPages.ts";
 import styles from "./SettingsLayout.module.css";
 import { LegalLinks } from "../../parts/shell/LegalLinks.tsx";
@@ -23,8 +25,8 @@ interface LayoutProps {
   /** The path of the list. Each page is at BASE/TAB. */
   base: string;
   groups: PageGroup[];
-  /** Load the texts of each page, by tab. With this, the list has a search field. */
-  loadTexts?: () => Promise<Record<string, unknown>>;
+  /** The pages' area in the settings index. With this, the list has a search field. */
+  area?: "user" | "guild" | "console";
   currentTab: string;
   /** The page above the list. */
   parent?: { path: string; name: string };
@@ -55,11 +57,13 @@ export function SettingsLayout(props: LayoutProps): JSX.Element {
     follow(event);
     layout.querySelector("main")?.scrollTo(0, 0);
     props.onSelect?.();
+    const found = results().find(({ tab }) => lastLink?.getAttribute("href") === `${props.base}/${tab}`);
+    if (found?.excerpt) revealSetting(found.excerpt);
   };
   const [query, setQuery] = createSignal("");
-  const searching = () => Boolean(props.loadTexts && query().trim());
-  const [texts] = createResource(searching, () => props.loadTexts?.());
-  const results = createMemo(() => (searching() ? searchPages(props.groups.flatMap(([, pages]) => pages), query(), loaded(texts)) : []));
+  const searching = () => Boolean(props.area && query().trim());
+  const [texts] = createResource(searching, loadSettingsIndex);
+  const results = createMemo(() => (searching() ? searchPages(props.groups.flatMap(([, pages]) => pages), query(), props.area ?? "", loaded(texts)) : []));
   const groups = (): PageGroup[] => (searching() ? [["", results()]] : props.groups);
   const currentLink = () => pageOf(groups(), props.currentTab)?.tab;
   const onSearchKey = (event: KeyboardEvent) => {
@@ -97,7 +101,7 @@ export function SettingsLayout(props: LayoutProps): JSX.Element {
               </a>
             </Show>
           </Show>
-          <Show when={props.loadTexts}>
+          <Show when={props.area}>
             <TextField plain type="search" autocomplete="off" label={navigation.search} placeholder={navigation.search} value={query()} onInput={(event) => setQuery(event.currentTarget.value)} onKeyDown={onSearchKey} />
           </Show>
           <Show when={searching() && !texts.loading && !results().length}>

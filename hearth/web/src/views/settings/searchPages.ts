@@ -1,24 +1,21 @@
-// Searches settings pages by their names and the texts on them.
-import { fold } from "../../core/text/words.ts";
+// Searches settings pages by their names and the labels on them.
+import { findLabel, labelOf, searchable, type SettingsIndex } from "../../parts/shell/settingsIndex.ts";
 import type { PageLink } from "../../parts/shell/settingsPages.ts";
 
-function stringsIn(catalog: unknown): string[] {
-  if (typeof catalog === "string") return [catalog];
-  return catalog && typeof catalog === "object" ? Object.values(catalog).flatMap(stringsIn) : [];
-}
-
-/** Return the sections that match every word: first by name, then by their shortest matching text, which becomes the excerpt. */
-export function searchPages(pages: PageLink[], query: string, textsByTab: Record<string, unknown> = {}): PageLink[] {
-  const words = fold(query).split(/\s+/);
-  const matches = (text: string) => words.every((word) => fold(text).includes(word));
+/** Return the sections that match every word: first by name, then by their best label, which becomes the excerpt. */
+export function searchPages(pages: PageLink[], query: string, area: string, index: SettingsIndex = {}): PageLink[] {
+  const words = searchable(query).split(" ").filter(Boolean);
+  const hasAll = (text: string, wanted: string[]) => wanted.every((word) => searchable(text).includes(word));
+  if (!words.length) return [];
   return pages
     .flatMap((page) => (page.sections ?? [page]).map((section) => ({ page, section })))
-    .flatMap(({ page, section }): PageLink[] => {
-      if (matches(section.name)) return [section];
-      const [excerpt] = stringsIn([page.name, textsByTab[section.tab]])
-        .filter((text) => matches(`${section.name} ${text}`))
-        .toSorted((a, b) => a.length - b.length);
-      return excerpt ? [{ ...section, excerpt }] : [];
+    .flatMap(({ page, section }) => {
+      if (hasAll(section.name, words)) return { link: section, rank: -2 };
+      if (hasAll(`${page.name} ${section.name}`, words)) return { link: { ...section, excerpt: page.name }, rank: -1 };
+      const match = findLabel(index[`${area}/${section.tab}`] ?? [], query);
+      if (!match || !hasAll(section.name, match.rest)) return [];
+      return { link: { ...section, excerpt: labelOf(match) ?? match.label.text }, rank: match.rank };
     })
-    .toSorted((a, b) => (a.excerpt?.length ?? 0) - (b.excerpt?.length ?? 0));
+    .toSorted((a, b) => a.rank - b.rank)
+    .map(({ link }) => link);
 }

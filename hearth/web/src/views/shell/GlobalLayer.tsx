@@ -5,6 +5,7 @@ import { closeDialog, dialog } from "../../parts/shell/dialogs.ts";
 import { inMainWindow } from "../../parts/shell/keyboard/navigation.ts";
 import { useShortcuts } from "../../parts/shell/keyboard/shortcuts.ts";
 import { setSwitching, switching } from "../../parts/shell/keyboard/switcher.ts";
+import { shareLastChannel } from "../../parts/shell/landing.ts";
 import { own, ringing } from "../../store/voice/voice.ts";
 import { KeyBuffer } from "../../ui/loading/KeyBuffer.ts";
 import { serverConfig } from "../../store/shell/serverConfig.ts";
@@ -13,16 +14,22 @@ import { say } from "../../ui/toast.tsx";
 import { createBackgroundResource } from "../../ui/loading/resource.ts";
 import { unseenAlertId } from "../../store/users/securityAlerts.ts";
 import styles from "./GlobalLayer.module.css";
+import { CallStrip } from "../../parts/shell/CoverStrips.tsx";
+import { isInPocket, setInPocket } from "../../parts/voice/pocket.ts";
 import { Ringing } from "../../parts/voice/Ringing.tsx";
 import { hasWaitingChanges, sendUnfinished } from "../../actions/messages/unfinished.ts";
+import { playback, stopPlayback } from "../../parts/messages/playback/playback.ts";
 
 const Switcher = lazy(async () => ({ default: (await import("../../parts/shell/keyboard/Switcher.tsx")).Switcher }));
 const Keys = lazy(() => import("../../parts/shell/keyboard/Keys.tsx"));
+const MiniPlayer = lazy(() => import("../../parts/messages/playback/MiniPlayer.tsx"));
 const SsoReminder = lazy(() => import("../../parts/users/SsoReminder.tsx"));
-const VoiceStrip = lazy(() => import("../../parts/voice/VoiceStrip.tsx"));
+const CallLayer = lazy(() => import("../../parts/voice/CallLayer.tsx"));
+const PocketMode = lazy(() => import("../../parts/voice/PocketMode.tsx"));
 
 export function GlobalLayer(): JSX.Element {
   useShortcuts();
+  shareLastChannel();
   whenSettled(Switcher.preload);
   const sendChanges = () => sendUnfinished((text) => say(text, true));
   whenSettled(sendChanges);
@@ -31,6 +38,8 @@ export function GlobalLayer(): JSX.Element {
     (await import("../../actions/users/securityAlerts.ts")).checkSecurityAlerts(),
   );
   onCleanup(() => setSwitching(false));
+  onCleanup(() => setInPocket(false));
+  onCleanup(stopPlayback);
   const hasCallBar = () => own.phase !== "none" && !inMainWindow();
   // With `:has()` on the root, every inserted element would restyle the whole page.
   const root = document.getElementById("root");
@@ -40,10 +49,23 @@ export function GlobalLayer(): JSX.Element {
     <>
       <Show when={hasCallBar()}>
         <div class={styles.callBar} data-region>
-          <Suspense>
-            <VoiceStrip standalone />
-          </Suspense>
+          <CallStrip />
         </div>
+      </Show>
+      <Show when={own.phase !== "none"}>
+        <Suspense>
+          <CallLayer />
+        </Suspense>
+      </Show>
+      <Show when={isInPocket()}>
+        <Suspense>
+          <PocketMode />
+        </Suspense>
+      </Show>
+      <Show when={playback()}>
+        <Suspense>
+          <MiniPlayer />
+        </Suspense>
       </Show>
       <Show when={ringing().length}>
         <Ringing />

@@ -38,8 +38,9 @@ import styles from "./Shell.module.css";
 import { ServerIcon } from "../../parts/shell/ServerIcon.tsx";
 import { serverName } from "../../store/shell/identity.ts";
 import { isCatchingUp } from "../../store/notifications/catchUp.ts";
-import { ensureOrigin, isAtHome, topPage } from "../../parts/shell/pages.ts";
+import { ensureOrigin, goHome, isAtHome, topPage } from "../../parts/shell/pages.ts";
 import { isRestored } from "../../ui/history/entries.ts";
+import { CallStrip } from "../../parts/shell/CoverStrips.tsx";
 import { DialogHost } from "../../parts/shell/DialogHost.tsx";
 import { Lost } from "../../parts/guilds/channels/Lost.tsx";
 import TabBar from "./phone/TabBar.tsx";
@@ -94,9 +95,9 @@ export default function Shell(): JSX.Element {
 
   // A path without a channel leads to the nearest one, unless the person must read what happened.
   const lost = lostChannel(channel, (at) => {
-    const next = guilds[at] ? guildPath(at) : "/channels/@me";
     if (at === "@me" && !place().channel) return;
-    if (next !== path()) navigate(next, { replace: true });
+    if (!guilds[at]) goHome({ replace: true });
+    else if (guildPath(at) !== path()) navigate(guildPath(at), { replace: true });
   });
   createEffect(() => {
     const one = channel();
@@ -157,6 +158,7 @@ export default function Shell(): JSX.Element {
       data-pane={draggedPane() ?? pane()}
       data-members={membersOpen() && !sideThread() && !chatting() && withMembers() && panel() === "none" ? "open" : undefined}
       data-tabs={hasTabs() || undefined}
+      data-call={own.phase !== "none" || undefined}
       data-split={sideThread() && ""}
       data-panel={panel() === "none" ? undefined : panel()}
     >
@@ -259,6 +261,7 @@ export default function Shell(): JSX.Element {
       </Show>
       <Show when={hasTabs() || draggedPane() === "nav"}>
         <div class={styles.tabs} data-region>
+          <CallStrip />
           <TabBar />
         </div>
       </Show>

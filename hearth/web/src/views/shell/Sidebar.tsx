@@ -1,10 +1,11 @@
 // The lists of communities, channels and DMs: a sidebar on wide screens, and the home screen on phones.
 import { type JSX, Match, Show, Suspense, Switch } from "solid-js";
+import { home } from "../../i18n/home.ts";
 import { shell } from "../../i18n/shell.ts";
 import { ChannelTree } from "../../parts/guilds/channels/ChannelTree.tsx";
 import { GuildHead } from "../../parts/guilds/GuildHead.tsx";
 import { Rail } from "../../parts/guilds/Rail.tsx";
-import { PrivateList } from "../../parts/messages/dms/PrivateList.tsx";
+import { HomeList } from "../../parts/home/HomeList.tsx";
 import { Connection } from "../../parts/shell/Connection.tsx";
 import { openDialog } from "../../parts/shell/dialogs.ts";
 import { isAtHome, parentTab } from "../../parts/shell/pages.ts";
@@ -24,7 +25,6 @@ import NoCommunity from "./phone/NoCommunity.tsx";
 import You from "./phone/You.tsx";
 
 const VoicePanel = lazy(() => import("../../parts/voice/VoicePanel.tsx"));
-const VoiceStrip = lazy(() => import("../../parts/voice/VoiceStrip.tsx"));
 
 /** `isReady` is false while the lists would delay the first messages. */
 export function Sidebar(props: { isReady: boolean; isInert: boolean }): JSX.Element {
@@ -46,7 +46,7 @@ export function Sidebar(props: { isReady: boolean; isInert: boolean }): JSX.Elem
     <div class={styles.nav} inert={props.isInert} data-tab={tab()} role={isAtHome() ? "main" : undefined}>
       <Show when={isAtHome()}>
         <div class={styles.status}>
-          <h1 class="unseen">{{ communities: shell.rail.label, dms: shell.directMessages, you: shell.status.you }[tab()]}</h1>
+          <h1 class="unseen">{{ communities: shell.rail.label, dms: home.title, you: shell.status.you }[tab()]}</h1>
           <Connection />
         </div>
       </Show>
@@ -60,10 +60,10 @@ export function Sidebar(props: { isReady: boolean; isInert: boolean }): JSX.Elem
           <Match when={tab() === "dms"}>
             <header class={styles.head} role={narrow() ? "none" : undefined}>
               {!narrow() && <ServerIcon size={22} />}
-              <span class="cut">{narrow() ? shell.directMessages : serverName()}</span>
+              <span class="cut">{narrow() ? home.title : serverName()}</span>
             </header>
             <List>
-              <PrivateList />
+              <HomeList />
             </List>
           </Match>
           <Match when={tab() === "communities" && guild()}>
@@ -83,8 +83,10 @@ export function Sidebar(props: { isReady: boolean; isInert: boolean }): JSX.Elem
           </Match>
         </Switch>
         <div ref={keepFocus} data-region>
-          <Show when={own.phase !== "none"}>
-            <Suspense>{narrow() ? <VoiceStrip standalone /> : <VoicePanel />}</Suspense>
+          <Show when={own.phase !== "none" && !narrow()}>
+            <Suspense>
+              <VoicePanel />
+            </Suspense>
           </Show>
           <Show when={props.isReady && !narrow()}>
             <SelfBar />

@@ -54,6 +54,9 @@ function dragBack(shell: HTMLElement): Swipe | undefined {
   return leadsToList() || !main ? dragDrawer(shell, "nav") : slideOut(main, "right", goBack);
 }
 
+/** Only the channel list slides back over its open channel. Home's rows look like the inbox's, where that swipe clears one. */
+const isDrawerOfChannel = () => homeTab() === "communities" && parentTab() === "communities" && place().channel !== null;
+
 export function enableSwipes(shell: HTMLElement): void {
   onSwipe(shell, (direction, target, startX) => {
     if (direction === "up" || direction === "down" || document.querySelector(OPEN)) return undefined;
@@ -62,7 +65,7 @@ export function enableSwipes(shell: HTMLElement): void {
     if (topPage() === "members") return right ? dragDrawer(shell, "members") : undefined;
     const panel = partOf(shell, "panel");
     if (panel?.contains(target)) return right && tight() ? slideOut(panel, direction, () => setPanel("none")) : undefined;
-    if (isAtHome()) return right || homeTab() !== parentTab() ? undefined : dragDrawer(shell, "nav");
+    if (isAtHome()) return !right && isDrawerOfChannel() ? dragDrawer(shell, "nav") : undefined;
     // A recording or a command's form stands in for the message box. A stray swipe must not interrupt it.
     const isComposing = shell.querySelector("main [hidden] [data-composer]");
     if (right) return narrow() && !isComposing ? dragBack(shell) : undefined;

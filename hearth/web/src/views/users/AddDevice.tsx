@@ -1,12 +1,14 @@
 // The logged-in device's side of a login code: it shows the code, describes the new device, and approves it.
-import { batch, createEffect, createSignal, type JSX, Match, onCleanup, Show, Switch } from "solid-js";
+import { batch, createEffect, createSignal, type JSX, Match, on, onCleanup, Show, Switch } from "solid-js";
 import { approveLoginCode, cancelLoginCode, createLoginCode, getLoginCode, POLL_MS } from "../../actions/users/loginCode.ts";
 import { findTrustUrl } from "../../actions/voice/remotes/manage.ts";
 import type { LoginCodeObject, LoginCodeStatusObject } from "../../core/api/schema.ts";
 import { loginCode } from "../../i18n/loginCode.ts";
 import { remotes } from "../../i18n/remotes.ts";
+import { shell } from "../../i18n/shell.ts";
 import { createProof, ProofField } from "../../parts/users/Proof.tsx";
 import { session } from "../../store/users/session.ts";
+import { proof as givenProof } from "../../store/users/waysIn.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
 import { TextField } from "../../ui/Field.tsx";
@@ -17,6 +19,8 @@ import styles from "./AddDevice.module.css";
 import { deviceName } from "../../parts/users/deviceName.ts";
 
 const text = loginCode.dialog;
+
+const NUMBER_LENGTH = 3;
 
 export function AddDevice(props: { onClose: () => void }): JSX.Element {
   const proof = createProof();
@@ -43,6 +47,13 @@ export function AddDevice(props: { onClose: () => void }): JSX.Element {
     // Otherwise, whoever finds this screen later could get another code.
     proof.set("");
   });
+  // A passkey or a provider has just confirmed, so a further tap would add nothing.
+  createEffect(on(givenProof, (given) => given && !current() && void send()));
+  /** Typing the number is the approval, because only the new device shows it. */
+  const typeNumber = (typed: string) => {
+    setNumber(typed);
+    if (typed.length === NUMBER_LENGTH && !busy()) void send();
+  };
   const update = (status: LoginCodeStatusObject) => {
     if (status.state === "claimed") setClaim(status);
     // The response to the approval was lost.
@@ -78,7 +89,7 @@ export function AddDevice(props: { onClose: () => void }): JSX.Element {
   const isReady = () => Boolean(claim() ? number() : !shown() && proof());
   return (
     <Dialog
-      title={text.title}
+      title={shell.addDevice}
       cancel
       keepsDraft
       onClose={props.onClose}
@@ -108,10 +119,10 @@ export function AddDevice(props: { onClose: () => void }): JSX.Element {
                 hint={text.numberHint}
                 inputmode="numeric"
                 autocomplete="off"
-                maxlength="3"
+                maxlength={NUMBER_LENGTH}
                 ref={(element: HTMLInputElement) => queueMicrotask(() => element.focus())}
                 value={number()}
-                onInput={(event) => setNumber(event.currentTarget.value)}
+                onInput={(event) => typeNumber(event.currentTarget.value)}
               />
             </>
           )}

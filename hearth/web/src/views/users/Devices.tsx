@@ -4,10 +4,11 @@ import { createBackgroundResource, createResource } from "../../ui/loading/resou
 import { listRemotes, removeRemote } from "../../actions/voice/remotes/manage.ts";
 import { endSessions, listSessions, registration } from "../../actions/users/session.ts";
 import { ago } from "../../core/time/time.ts";
-import { loginCode } from "../../i18n/loginCode.ts";
 import { remotes as remoteText } from "../../i18n/remotes.ts";
 import { settings } from "../../i18n/settings.ts";
+import { shell } from "../../i18n/shell.ts";
 import { draftOf } from "../../parts/shell/drafts.ts";
+import { addingDevice as adding } from "../../parts/users/addDevice.ts";
 import { deviceName } from "../../parts/users/deviceName.ts";
 import { createProof, ProofField } from "../../parts/users/Proof.tsx";
 import { newestEventId } from "../../store/users/securityAlerts.ts";
@@ -33,7 +34,6 @@ export function Devices(): JSX.Element {
   const ending = () => (chosen() ? chosen().split(" ") : null);
   const setEnding = (hashes: string[] | null) => chosen.set(hashes?.join(" ") ?? "");
   onCleanup(chosen.clear);
-  const adding = draftOf("devices.adding", () => "");
   onCleanup(adding.clear);
   const [isSsoOnly, setSsoOnly] = createSignal(false);
   createBackgroundResource(() => registration().then((server) => setSsoOnly(Boolean(server.sso_only))));
@@ -80,7 +80,7 @@ export function Devices(): JSX.Element {
           <div class={styles.actions}>
             <Show when={!isSsoOnly()}>
               <Button icon="mobile" onClick={() => adding.set("open")}>
-                {loginCode.dialog.title}
+                {shell.addDevice}
               </Button>
             </Show>
             <Show when={others().length > 1}>
@@ -109,7 +109,7 @@ export function Devices(): JSX.Element {
           </form>
         )}
       </Show>
-      <Show when={adding()}>
+      <Show when={adding() && !isSsoOnly()}>
         <AddDevice onClose={() => (adding.clear(), void refetch())} />
       </Show>
       <Show when={remotes.error || remotes.latest.length}>

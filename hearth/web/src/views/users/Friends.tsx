@@ -1,5 +1,5 @@
 // Friends, friend requests and blocked people.
-import { createSignal, For, type JSX, Show } from "solid-js";
+import { createMemo, createSignal, type JSX, Show } from "solid-js";
 import { addFriendByName, befriend, openDm, unfriend } from "../../actions/users/social.ts";
 import { reasonOf } from "../../core/api/refusal.ts";
 import { type Relationship, RelationshipType } from "../../core/api/types.ts";
@@ -15,6 +15,7 @@ import { Choice, TextField } from "../../ui/Field.tsx";
 import { Flame } from "../../ui/Icon.tsx";
 import { follow, navigate } from "../../ui/router.ts";
 import { attempt, say } from "../../ui/toast.tsx";
+import { WindowedList } from "../../ui/WindowedList.tsx";
 import { CustomStatus } from "../../parts/users/CustomStatus.tsx";
 import { openDialog } from "../../parts/shell/dialogs.ts";
 import { Face } from "../../parts/users/Face.tsx";
@@ -29,16 +30,21 @@ export default function Friends(): JSX.Element {
   const [tab, setTab] = createEntrySignal<Tab>("friends.tab", "all");
   const [name, setName] = createSignal("");
   const [error, setError] = createSignal("");
-  const of = (...types: number[]) =>
+  let page!: HTMLDivElement;
+  const order = new Intl.Collator();
+  const sorted = createMemo(() =>
     Object.values(relationships)
-      .filter((one) => types.includes(one.type))
-      .sort((a, b) => nameIn(undefined, a.id).localeCompare(nameIn(undefined, b.id)));
-  const shown = () => {
+      .map((one) => ({ one, name: nameIn(undefined, one.id) }))
+      .sort((a, b) => order.compare(a.name, b.name))
+      .map(({ one }) => one),
+  );
+  const of = (...types: number[]) => sorted().filter((one) => types.includes(one.type));
+  const shown = createMemo(() => {
     if (tab() === "waiting") return of(RelationshipType.INCOMING, RelationshipType.OUTGOING);
     if (tab() === "blocked") return of(RelationshipType.BLOCKED);
     const friends = of(RelationshipType.FRIEND);
     return tab() === "online" ? friends.filter((one) => statusOf(one.id) !== "offline") : friends;
-  };
+  });
   const waiting = () => of(RelationshipType.INCOMING).length;
   const add = async () => {
     setError("");
@@ -51,7 +57,7 @@ export default function Friends(): JSX.Element {
     }
   };
   return (
-    <div class={styles.page} data-fills data-region>
+    <div ref={page} class={styles.page} data-fills data-region>
       <Show when={guildList().length === 0}>
         <section class={styles.first}>
           <h2>{text.firstTitle}</h2>
@@ -84,11 +90,11 @@ export default function Friends(): JSX.Element {
         options={[["all", text.all], ["online", text.online], ["waiting", waiting() ? text.waitingCount({ count: waiting() }) : text.waiting], ["blocked", text.blocked]]}
         onChange={setTab}
       />
-      <ul class={styles.list}>
-        <For each={shown()} fallback={<Nobody tab={tab()} />}>
+      <Show when={shown().length} fallback={<Nobody tab={tab()} />}>
+        <WindowedList each={shown()} scroller={() => page}>
           {(one) => <Entry one={one} />}
-        </For>
-      </ul>
+        </WindowedList>
+      </Show>
     </div>
   );
 }
@@ -101,10 +107,10 @@ function Nobody(props: { tab: Tab }): JSX.Element {
     blocked: text.nobodyBlocked,
   };
   return (
-    <li class={styles.nobody}>
+    <div class={styles.nobody}>
       <Flame size={48} />
       <p>{nothing[props.tab]}</p>
-    </li>
+    </div>
   );
 }
 
@@ -119,7 +125,7 @@ function Entry(props: { one: Relationship }): JSX.Element {
   };
   const open = () => attempt(async () => navigate(`/channels/@me/${await openDm([id()])}`));
   return (
-    <li class={styles.entry} data-user={id()}>
+    <div class={styles.entry} data-user={id()}>
       <button type="button" class={styles.who} onClick={(event) => showProfile(id(), undefined, event.currentTarget)}>
         <Face id={id()} size={40} status={type() === RelationshipType.FRIEND} />
         <span class={styles.names}>
@@ -136,6 +142,6 @@ function Entry(props: { one: Relationship }): JSX.Element {
       <Show when={type() !== RelationshipType.FRIEND}>
         <IconButton icon="close" label={type() === RelationshipType.BLOCKED ? text.unblock : type() === RelationshipType.OUTGOING ? text.withdraw : text.decline} onClick={() => void attempt(() => unfriend(id()))} />
       </Show>
-    </li>
+    </div>
   );
 }

@@ -8,6 +8,7 @@ import type { Size } from "../../../core/messages/media/preview.ts";
 import { addFieldWords } from "../../../core/api/refusals.ts";
 import { imageEditor as text } from "../../../i18n/imageEditor.ts";
 import { media } from "../../../i18n/media.ts";
+import { uprightWebp } from "./webp.ts";
 
 const HEADER_BYTES = 1 << 16;
 const MAX_CONVERT_BYTES = 16 << 20;
@@ -70,7 +71,7 @@ export async function openImage(file: Blob, longestPx = EDITING_SIDE): Promise<O
   const header = await file.slice(0, HEADER_BYTES).arrayBuffer().catch(() => null);
   if (!header) throw new Error(media.unreadable);
   const format = sniffImage(new Uint8Array(header));
-  let element = await decode(file);
+  let element = await decode(format.animated ? file : await uprightWebp(file).catch(() => file));
   if (!element && format.type === "unknown") throw new Error(text.unsupported);
   element ??= await decode(await convert(file, { size: longestPx, format: "webp" }));
   if (!element) throw new Error(text.damaged);

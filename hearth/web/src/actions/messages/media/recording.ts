@@ -1,5 +1,5 @@
 // Records voice messages.
-import { echo, gain, microphone, noise } from "../../../store/voice/voiceDevice.ts";
+import { chosenNoise, microphone, treatment } from "../../../store/voice/voiceDevice.ts";
 import type { Recorded, Recorder } from "../../../voice/recorder.ts";
 
 export type { Recorded, Recorder };
@@ -8,7 +8,8 @@ export type { Recorded, Recorder };
 export async function record(told: (seconds: number, levels: number[]) => void, full: () => void): Promise<Recorder> {
   const { LONGEST_S, Recorder } = await import("../../../voice/recorder.ts");
   let over = false;
-  return Recorder.begin(microphone(), { echo: echo(), noise: noise(), gain: gain() }, (seconds, levels) => {
+  // Unless the user asks for strong suppression, only calls download its model.
+  return Recorder.begin(microphone(), treatment(chosenNoise() ?? "browser"), (seconds, levels) => {
     told(seconds, levels);
     if (over || seconds < LONGEST_S) return;
     over = true;

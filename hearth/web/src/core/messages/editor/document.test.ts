@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { toggle } from "./format.ts";
+import { toggle } from "./toggle.ts";
 import {
   diff,
   type Doc,

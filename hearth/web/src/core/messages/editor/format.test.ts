@@ -1,5 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { type Edit, link, nextLine, type Style, toggle } from "./format.ts";
+import { plainDoc, reformat } from "./document.ts";
+import { type Edit, link, nextLine } from "./format.ts";
+import type { Style } from "./spans.ts";
+import { hasStyle, toggle, toggleQuote } from "./toggle.ts";
 import { addressIn } from "../links.ts";
 
 /** Read a text whose selection stands between two bars; one bar is a caret. */
@@ -32,8 +35,55 @@ describe("toggle", () => {
     ["code", "|a|", "`|a|`"],
     ["code", "|a\nb|", "```\n|a\nb|\n```"],
     ["code", "```\n|a\nb|\n```", "|a\nb|"],
+    ["code", "```py\na |b|\n```", "a |b|"],
+    ["italic", "**|**", "***|***"],
+    ["bold", "**__|a|__**", "__|a|__"],
+    ["bold", "|__**a**__|", "|__a__|"],
+    ["italic", "_|a|_", "|a|"],
+    ["bold", "**a |b| c**", "**a** |b| **c**"],
+    ["bold", "**|a| b**", "|a| **b**"],
+    ["bold", "|a **b** c|", "**|a b c|**"],
+    ["bold", "|**a** b **c**|", "**|a b c|**"],
+    ["bold", "**a |b** c|", "**a |b c|**"],
+    ["bold", "~~a |b~~ c|", "**~~a |b~~ c|**"],
+    ["bold", "`a |b|`", "**`a |b|`**"],
+    ["bold", "https://|a|.example", "**https://|a|.example**"],
+    ["bold", "|a\nb|", "**|a\nb|**"],
+    ["bold", "|**a\nb**|", "|a\nb|"],
+    ["bold", "|- a\n- b|", "- **|a**\n- **b|**"],
+    ["bold", "- **|a**\n- **b|**", "- |a\n- b|"],
+    ["italic", "|# a|", "# *|a|*"],
   ])("%s: %s → %s", (style, before, after) => {
-    expect(shown(toggle(edit(before), style))).toBe(after);
+    const result = toggle(edit(before), style);
+    expect(shown(result)).toBe(after);
+    if (result.from < result.to) expect(hasStyle(result, style)).toBe(!hasStyle(edit(before), style));
+    const stripped = reformat(plainDoc(edit(before).text), result.stripped ?? result.text);
+    expect(reformat(stripped, result.text).text).toBe(result.text);
+  });
+
+  test("a selection may reach past the text", () => {
+    expect(hasStyle({ text: "a", from: 0, to: 9 }, "bold")).toBe(false);
+  });
+
+  test("styles come off in any order", () => {
+    const styles: Style[] = ["bold", "italic", "underline", "strike", "spoiler"];
+    for (const first of styles) {
+      for (const second of styles.filter((style) => style !== first)) {
+        const both = toggle(toggle(edit("a |b c| d"), first), second);
+        expect(styles.filter((style) => hasStyle(both, style)).toSorted()).toEqual([first, second].toSorted());
+        expect(shown(toggle(toggle(both, first), second))).toBe("a |b c| d");
+      }
+    }
+  });
+
+  test.each([
+    ["a |b\nc|\nd", "> a |b\n> c|\nd"],
+    ["|a\n|b", "> |a\n|b"],
+    ["> |a\nb|", "> |a\n> b|"],
+    ["|> a\n> b|", "|a\nb|"],
+    [">>> |a|", "|a|"],
+  ])("quote: %s → %s", (before, after) => {
+    expect(shown(toggleQuote(edit(before)))).toBe(after);
   });
 });
 

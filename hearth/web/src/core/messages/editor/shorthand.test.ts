@@ -38,6 +38,8 @@ test.each([
   ["s/a\\/b/c/", { kind: "replace", search: "a/b", replacement: "c" }],
   ["s/very /", { kind: "replace", search: "very ", replacement: "" }],
   ["/nick", { kind: "nick", name: "" }],
+  ["/Ban <@7> spam", { kind: "moderate", command: "ban", text: "<@7> spam" }],
+  ["/kick@bob", { kind: "moderate", command: "kick", text: "@bob" }],
 ])("%s is an action", (text, action) => expect(parseAction(text)).toEqual(action));
 
 test("every emoji of the picker works as a reaction", () => {

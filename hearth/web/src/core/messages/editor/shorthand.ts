@@ -10,8 +10,10 @@ const TEXT_COMMANDS = {
 };
 
 type TextCommand = keyof typeof TEXT_COMMANDS;
-export type BuiltinCommand = TextCommand | "nick" | "thread";
-export const BUILTIN_COMMANDS = [...Object.keys(TEXT_COMMANDS), "nick", "thread"] as BuiltinCommand[];
+const MODERATOR_COMMANDS = ["ban", "kick", "timeout", "purge"] as const;
+export type ModeratorCommand = (typeof MODERATOR_COMMANDS)[number];
+export type BuiltinCommand = TextCommand | "nick" | "thread" | ModeratorCommand;
+export const BUILTIN_COMMANDS = [...Object.keys(TEXT_COMMANDS), "nick", "thread", ...MODERATOR_COMMANDS] as BuiltinCommand[];
 
 export interface MessageIntent {
   content: string;
@@ -21,7 +23,8 @@ export interface MessageIntent {
 export type ActionIntent =
   | { kind: "react"; emoji: string }
   | { kind: "replace"; search: string; replacement: string }
-  | { kind: "nick" | "thread"; name: string };
+  | { kind: "nick" | "thread"; name: string }
+  | { kind: "moderate"; command: ModeratorCommand; text: string };
 
 /** Even creating this pattern is too slow for the startup. */
 const reactionPattern = () => /^\+(:[\w+\-]{1,64}:|<a?:\w{1,32}:\d{1,20}>|\p{RGI_Emoji})$/v;
@@ -57,13 +60,13 @@ export function convertEmoticons(text: string): string {
   });
 }
 
-/** Return the built-in command that a text starts with. */
+/** Return the built-in command that a text starts with. "/Ban" and "/ban@bob" count, or they would be posted. */
 export function builtinIn(text: string): BuiltinCommand | undefined {
-  const name = /^\/(\S+)/.exec(text)?.[1];
+  const name = /^\/([^\s<@]+)/.exec(text)?.[1]?.toLowerCase();
   return BUILTIN_COMMANDS.find((command) => command === name);
 }
 
-const argumentOf = (text: string) => text.replace(/^\S+/, "").trim();
+const argumentOf = (text: string) => text.replace(/^.\w+/, "").trim();
 
 /** Return the message that a text stands for. */
 export function parseMessage(source: string, emoticons: boolean): MessageIntent {
@@ -86,6 +89,8 @@ export function parseAction(source: string): ActionIntent | undefined {
   const text = source.trim();
   const command = builtinIn(text);
   if (command === "nick" || command === "thread") return { kind: command, name: argumentOf(text) };
+  const moderation = MODERATOR_COMMANDS.find((name) => name === command);
+  if (moderation) return { kind: "moderate", command: moderation, text: argumentOf(text) };
   const emoji = text.startsWith("+") && reactionPattern().exec(text)?.[1];
   if (emoji) return { kind: "react", emoji };
   const [, search, replacement = ""] = SUBSTITUTION.exec(text)?.map((part) => part.replaceAll("\\/", "/")) ?? [];

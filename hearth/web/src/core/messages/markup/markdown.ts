@@ -286,7 +286,7 @@ function tagged(tag: RegExpExecArray): Node {
 }
 
 /** Find a pair of marks that opens here. An underscore inside a word is no mark. */
-function paired(source: string, at: number, marks: Marks) {
+export function paired(source: string, at: number, marks: Marks) {
   for (const [mark, type] of PAIRS) {
     if (!source.startsWith(mark, at)) continue;
     const single = mark.length === 1;

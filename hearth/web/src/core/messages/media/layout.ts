@@ -6,8 +6,9 @@ export const MAX_SIZE: Size = { width: 520, height: 320 };
 /** Long screenshots and panoramas are cropped, because they would shrink to a line. */
 const MIN_SIZE: Size = { width: 120, height: 64 };
 
-/** Return how many images share the row of one image. Rows have three, and the first takes the remainder. */
+/** Return how many images share the row of one image. From five on, rows have three, and the first takes the remainder. */
 export function rowLength(index: number, count: number): number {
+  if (count === 3) return index === 0 ? 1 : 2;
   if (count === 4) return 2;
   return index < count % 3 ? count % 3 : 3;
 }
@@ -16,7 +17,8 @@ export function rowLength(index: number, count: number): number {
 export function tileSize(image: Size, index: number, count: number): Size {
   if (count > 1) {
     const columns = rowLength(index, count);
-    return { width: MAX_SIZE.width / columns, height: MAX_SIZE.width / Math.max(columns, count === 4 ? 3 : 2) };
+    const isLow = columns === 2 && (count === 3 || count === 4);
+    return { width: MAX_SIZE.width / columns, height: MAX_SIZE.width / (isLow ? 3 : Math.max(columns, 2)) };
   }
   const fitted = fit(image.width, image.height, MAX_SIZE);
   return {

@@ -34,20 +34,28 @@ export function readPhotoHeader(header: Uint8Array, filename: string): PhotoHead
   };
 }
 
-function hasCameraTags(tiff: DataView): boolean {
+/** Return the tags of an Exif block's first directory, each with the first 16 bits of its value. */
+function readExifTags(tiff: DataView): Map<number, number> {
+  const tags = new Map<number, number>();
   try {
     const isLittleEndian = tiff.getUint8(0) === 0x49;
     const directory = tiff.getUint32(4, isLittleEndian);
     for (let index = 0; index < tiff.getUint16(directory, isLittleEndian); index += 1) {
       const entry = directory + 2 + 12 * index;
-      const tag = tiff.getUint16(entry, isLittleEndian);
-      if (CAMERA_TAGS.has(tag)) return true;
-      if (tag === ORIENTATION_TAG && tiff.getUint16(entry + 8, isLittleEndian) > 1) return true;
+      const isWhole = entry + 10 <= tiff.byteLength;
+      tags.set(tiff.getUint16(entry, isLittleEndian), isWhole ? tiff.getUint16(entry + 8, isLittleEndian) : 0);
     }
   } catch {
     // The directory is cut short.
   }
-  return false;
+  return tags;
+}
+
+/** Return Exif's number for a rotation or mirroring. An upright image has 1. */
+export const readOrientation = (tiff: DataView): number => readExifTags(tiff).get(ORIENTATION_TAG) ?? 1;
+
+function hasCameraTags(tiff: DataView): boolean {
+  return readOrientation(tiff) > 1 || [...readExifTags(tiff).keys()].some((tag) => CAMERA_TAGS.has(tag));
 }
 
 /** Return whether an image comes from a camera, and has more pixels than a screen needs. */

@@ -9,7 +9,7 @@ import { ChannelType, type Id } from "../../../core/api/types.ts";
 import { commands } from "../../../i18n/commands.ts";
 import { channelName, channels, isVoice, isWritten, mayIn } from "../../../store/guilds/channels.ts";
 import { changesOf, commandsOf, type LimitDraft, limitDraft, mayLimit, setLimitDraft } from "../../../store/bots/commands.ts";
-import { nameIn, roles, rolesOf } from "../../../store/guilds/guilds.ts";
+import { nameIn, rolesOf } from "../../../store/guilds/guilds.ts";
 import { Button, IconButton } from "../../../ui/Button.tsx";
 import { SelectField } from "../../../ui/Field.tsx";
 import { Icon } from "../../../ui/Icon.tsx";
@@ -23,6 +23,7 @@ import { wordsOf } from "../../guilds/roles/permissionWords.ts";
 import styles from "./CommandLimits.module.css";
 import { summary } from "./limitWords.ts";
 import { LoadError } from "../../../ui/loading/LoadError.tsx";
+import { roleName } from "../../messages/markup/plainText.ts";
 
 const text = commands.limits;
 const STATES = [["deny", false, "close"], ["inherit", undefined, "slash"], ["allow", true, "check"]] as const;
@@ -88,7 +89,7 @@ function Editor({ guildId, applicationId }: { guildId: Id; applicationId: Id }):
   };
   const nameOf = (id: Id) => {
     if (typeOf(id) === TargetType.USER) return nameIn(guildId, id);
-    if (typeOf(id) === TargetType.ROLE) return `@${roles[guildId]?.[id]?.name.replace(/^@/, "") ?? id}`;
+    if (typeOf(id) === TargetType.ROLE) return `@${roleName(id, guildId)}`;
     const channel = channels[id];
     return id === everywhere ? text.allChannels : channel ? `#${channelName(channel)}` : text.hidden;
   };

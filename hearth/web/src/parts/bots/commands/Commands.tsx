@@ -11,6 +11,7 @@ import { commands as words } from "../../../i18n/commands.ts";
 import { editor } from "../../../i18n/editor.ts";
 import { commandDraft, commandsOf, isCurrent, outdate, placeOf, setCommandDraft, usableIn } from "../../../store/bots/commands.ts";
 import { nameIn } from "../../../store/guilds/guilds.ts";
+import { replyingTo } from "../../../store/messages/targets.ts";
 import { session } from "../../../store/users/session.ts";
 import { Flame } from "../../../ui/Icon.tsx";
 import type { MenuItem } from "../../../ui/Menu.tsx";
@@ -70,13 +71,20 @@ export default function Commands(props: Props): JSX.Element {
   const [focused, setFocused] = createSignal(document.activeElement === props.area());
   const typed = () => props.text.slice(1);
   const listing = createMemo(() => props.text.startsWith("/") && !dismissed() && !draft() && focused());
-  const wanted = createMemo(() => listing() && place() !== undefined);
-  const waiting = () => wanted() && !builtinIn(props.text) && !known() && !failed() && session.connection === "ready";
+  const builtin = createMemo(() => {
+    const name = builtinIn(props.text);
+    return name && isAvailable(name, props.channel) ? name : undefined;
+  });
+  /** The built-in command that was chosen in the list. A bot's command of the same name then doesn't replace it. */
+  const [chosenBuiltin, setChosenBuiltin] = createSignal<BuiltinCommand>();
+  const keepsBuiltin = () => props.text.startsWith(`/${chosenBuiltin()} `);
+  const wanted = createMemo(() => listing() && place() !== undefined && !keepsBuiltin());
+  const waiting = () => wanted() && !builtin() && !known() && !failed() && session.connection === "ready";
   const found = createMemo(() => (wanted() ? search(slash(), typed(), botName) : []));
   const rows = createMemo((): Row[] => {
     if (!listing()) return [];
     const builtins = BUILTIN_COMMANDS.filter((name) => name.startsWith(typed()) && isAvailable(name, props.channel));
-    const builtinFirst = builtinIn(props.text) && !found().some((entry) => entry.label === typed());
+    const builtinFirst = builtin() && !found().some((entry) => entry.label === typed());
     return builtinFirst ? [...builtins, ...found()] : [...found(), ...builtins];
   });
   // "/s" marks sarcasm, so Enter must not turn it into /shrug.
@@ -94,13 +102,19 @@ export default function Commands(props: Props): JSX.Element {
 
   const begin = (entry: Entry, rest = "") => setCommandDraft(id, { entry, fields: fieldsIn(entry, rest), errors: new Map() });
   const choose = (entry: Row) => {
-    if (isBuiltin(entry)) return props.write(`/${entry} `);
+    if (isBuiltin(entry)) {
+      setChosenBuiltin(entry);
+      // After an "@", the next letter opens the list of members.
+      const needsMember = ["ban", "kick", "timeout"].includes(entry) && !replyingTo(id);
+      return props.write(needsMember ? `/${entry} @` : `/${entry} `);
+    }
     begin(entry, restAfter(entry, typed()) ?? "");
     props.clear();
   };
   createEffect(
     on([() => props.text, known], () => {
       if (!props.text.startsWith("/")) setDismissed(false);
+      if (!keepsBuiltin()) setChosenBuiltin(undefined);
       // A space after the whole name chooses a command, unless several bots have it.
       const [only, other] = found();
       const rest = only && !other ? restAfter(only, typed()) : null;
@@ -127,7 +141,7 @@ export default function Commands(props: Props): JSX.Element {
     },
     refuses() {
       const isTyped = (entry: Entry) => isNamedIn(entry, typed());
-      const denied = props.text.startsWith("/") && !builtinIn(props.text) && !slash().some(isTyped) && known()?.entries.find(isTyped);
+      const denied = props.text.startsWith("/") && !builtin() && !slash().some(isTyped) && known()?.entries.find(isTyped);
       if (denied) say(words.denied({ name: `/${labelOf(denied.command)}` }), true);
       return Boolean(denied);
     },

@@ -12,6 +12,7 @@ import styles from "./Components.module.css";
 import { MessageButton, MessageSelect } from "./Controls.tsx";
 import { FileDisplay, Gallery, Thumbnail } from "./Media.tsx";
 import { OverflowMenu } from "./OverflowMenu.tsx";
+import { offeredRole, RoleButton } from "./RoleButton.tsx";
 
 export default function Components(props: { message: Message }): JSX.Element {
   return (
@@ -63,7 +64,14 @@ function shown(any: Accessor<Kind.Component>, place: { message: Message }): JSX.
         </div>
       );
     case 2:
-      return <MessageButton button={as<Kind.Button>()} message={place.message} />;
+      return (
+        <Show
+          when={offeredRole(as<Kind.Button>(), place.message)}
+          fallback={<MessageButton button={as<Kind.Button>()} message={place.message} />}
+        >
+          {(role) => <RoleButton button={as<Kind.Button>()} role={role()} message={place.message} />}
+        </Show>
+      );
     case 9:
       return (
         <div class={styles.section}>

@@ -34,7 +34,7 @@ const FIELDS = /^(name|scheduled_\w+|entity_metadata|recurrence_rule)/;
 export function EventForm(props: { guildId: Id; event?: Planned; onSaved: () => void; onClose: () => void }): JSX.Element {
   const { guildId, event } = props;
   const running = event?.status === Status.ACTIVE;
-  const rooms = (where: number) => channelTree(guildId).flatMap((branch) => branch.channels).filter((one) => one.type === TYPES[where] && mayHost(guildId, where, one));
+  const rooms = (where: number) => channelTree(guildId).flatMap((branch) => branch.channels).filter((one) => one.type === TYPES[where] && !one.temporary && mayHost(guildId, where, one));
   const places = [Where.VOICE, Where.STAGE, Where.ELSEWHERE].filter((where) => where === Where.ELSEWHERE || rooms(where).length);
   const first = {
     name: event?.name ?? "",

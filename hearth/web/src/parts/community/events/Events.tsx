@@ -1,8 +1,9 @@
 // The events of a community: their list, one event with its details, and the form on top of both.
-import { createEffect, createSignal, For, type JSX, on, Show } from "solid-js";
+import { createEffect, createSignal, type JSX, on, Show } from "solid-js";
 import { createStore, reconcile } from "solid-js/store";
 import { listEvents } from "../../../actions/community/planned.ts";
-import { type Planned, timeZone } from "../../../core/community/planned.ts";
+import type { Planned } from "../../../core/community/planned.ts";
+import { timeZone } from "../../../core/time/time.ts";
 import { reasonOf } from "../../../core/api/refusal.ts";
 import type { Id } from "../../../core/api/types.ts";
 import { common } from "../../../i18n/common.ts";
@@ -19,6 +20,7 @@ import { EventForm } from "./EventForm.tsx";
 import { createLoadReporter } from "../../../ui/loading/failures.ts";
 import styles from "./Events.module.css";
 import { narrow } from "../../../ui/media.ts";
+import { GradualFor } from "../../../ui/Gradual.tsx";
 
 /** While many people answer, the list is loaded again once in this time. */
 const FRESH_MS = 2000;
@@ -91,8 +93,8 @@ export function Events(props: { guildId: Id; eventId?: Id; create?: boolean; onC
               {text.gone}
             </p>
           </Show>
-          <For
-            each={list}
+          <GradualFor
+            each={list} step={20}
             fallback={
               <div class={styles.none}>
                 <Icon name="calendar" size={40} />
@@ -101,7 +103,7 @@ export function Events(props: { guildId: Id; eventId?: Id; create?: boolean; onC
             }
           >
             {(event) => card(event)}
-          </For>
+          </GradualFor>
         </Show>
       </Dialog>
       <Show when={form()} keyed>

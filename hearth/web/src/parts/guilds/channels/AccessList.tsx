@@ -1,5 +1,5 @@
 // A searchable checklist of a community's roles and, optionally, its members.
-import { createMemo, createSignal, For, type JSX, on, Show } from "solid-js";
+import { createMemo, createSignal, type JSX, on, Show } from "solid-js";
 import type { Id, Overwrite } from "../../../core/api/types.ts";
 import { fit } from "../../../core/text/fit.ts";
 import { hexColor } from "../../../core/users/profile.ts";
@@ -8,6 +8,7 @@ import { nameIn, roles, rolesOf } from "../../../store/guilds/guilds.ts";
 import { users } from "../../../store/users/users.ts";
 import { TextField } from "../../../ui/Field.tsx";
 import { Icon } from "../../../ui/Icon.tsx";
+import { GradualFor } from "../../../ui/Gradual.tsx";
 import { Face } from "../../users/Face.tsx";
 import { createMemberSearch } from "../memberSearch.ts";
 import styles from "./channels.module.css";
@@ -25,7 +26,7 @@ interface Props {
 export function AccessList(props: Props): JSX.Element {
   const [query, setQuery] = createSignal("");
   const label = () => (props.rolesOnly ? text.rolesWithAccess : text.addAccess);
-  const roleOf = (id: Id) => roles[props.guildId]?.[id];
+  const roleOf = (id: Id) => roles[props.guildId]?.[id] ?? (props.rolesOnly ? { name: text.deletedRole, color: 0 } : undefined);
   const nameOf = (id: Id) => roleOf(id)?.name ?? nameIn(props.guildId, id);
   const rankOf = (id: Id) =>
     Math.max(...[nameOf(id), users[id]?.username ?? ""].map((name) => fit(name, query().replace(/^@/, ""))));
@@ -63,7 +64,7 @@ export function AccessList(props: Props): JSX.Element {
         onKeyDown={addBestMatch}
       />
       <ul>
-        <For each={rows()}>
+        <GradualFor each={rows()} step={50}>
           {(id) => (
             <li>
               <label>
@@ -85,7 +86,7 @@ export function AccessList(props: Props): JSX.Element {
               </label>
             </li>
           )}
-        </For>
+        </GradualFor>
       </ul>
       <p class="soft small" role="status">
         {rows().length ? text.selected({ count: props.selected.length }) : text.noMatches}

@@ -2,7 +2,7 @@
 import { createSignal, type JSX, Show } from "solid-js";
 import type { Channel } from "../../../core/api/types.ts";
 import { shell } from "../../../i18n/shell.ts";
-import { channelName, channels, may } from "../../../store/guilds/channels.ts";
+import { channelName, channels, isRestricted, may } from "../../../store/guilds/channels.ts";
 import { IconButton } from "../../../ui/Button.tsx";
 import { Icon } from "../../../ui/Icon.tsx";
 import { atPointer, Menu, type MenuItem, type Spot } from "../../../ui/Menu.tsx";
@@ -51,9 +51,12 @@ export function CategoryHead(props: { category: Channel; open: boolean; onFold: 
       {...dragging(() => props.category)}
     >
       <h2>
-        <button type="button" aria-expanded={props.open} onClick={props.onFold}>
+        <button type="button" aria-expanded={props.open} aria-label={isRestricted(props.category) ? text.private({ name: name() }) : undefined} onClick={props.onFold}>
           <Icon name="chevron" size={14} />
           <span class="cut">{name()}</span>
+          <Show when={isRestricted(props.category)}>
+            <Icon name="lock" size={14} />
+          </Show>
         </button>
       </h2>
       <MoreButton class={styles.hidden} name={name()} open={menu() !== null} onOpen={setMenu} />

@@ -6,6 +6,8 @@ import { guildBannerUrl } from "../../../core/api/cdn.ts";
 import { isAside, isForum, isThread } from "../../../core/threads/threads.ts";
 import { type Channel, ChannelType, type Id } from "../../../core/api/types.ts";
 import { favorites } from "../../../i18n/favorites.ts";
+import { home } from "../../../i18n/home.ts";
+import { DraftMark, showsDraft } from "./DraftMark.tsx";
 import { shell } from "../../../i18n/shell.ts";
 import { threadLinks } from "../../../i18n/threadLinks.ts";
 import { channelName, channels, isRestricted, isVoice, isWritten, may, mayIn, publicChannel } from "../../../store/guilds/channels.ts";
@@ -16,7 +18,7 @@ import { plannedIn } from "../../../store/community/planned.ts";
 import { folded, setFolded } from "../../../store/shell/prefs.ts";
 import { isUnread, mentionsIn } from "../../../store/notifications/reads.ts";
 import { isFavorite, type SidebarBranch, sidebarTree } from "../../../store/users/favorites.ts";
-import { isFull, own, stages, voicesIn } from "../../../store/voice/voice.ts";
+import { isFull, managesRoom, own, stages, voicesIn } from "../../../store/voice/voice.ts";
 import { Badge } from "../../../ui/Badge.tsx";
 import { Icon, type IconName } from "../../../ui/Icon.tsx";
 import { atPointer, Menu, type MenuItem, type Spot } from "../../../ui/Menu.tsx";
@@ -52,6 +54,7 @@ export function channelIcon(channel: Channel): IconName {
   if (publicChannel(channel)) return "globe";
   if (guilds[channel.guild_id ?? ""]?.rules_channel_id === channel.id) return "rules";
   if (channel.type === ChannelType.STAGE) return "stage";
+  if (channel.creates_rooms) return "plus";
   if (isVoice(channel)) return "volume";
   if (channel.type === ChannelType.ANNOUNCEMENT) return "megaphone";
   if (isForum(channel)) return channel.type === ChannelType.MEDIA ? "picture" : "forum";
@@ -164,6 +167,7 @@ function Entry(props: { channel: Channel; isNear: boolean }): JSX.Element {
   const movable = () => manage() && !isFavorite(props.channel.id);
   const items = (): MenuItem[] => {
     const list = [...readChannels([props.channel]), favoriteItem(props.channel)];
+    if (managesRoom(props.channel)) list.unshift({ text: text.roomSettings, icon: "pencil", run: () => openDialog({ kind: "voiceRoom", channelId: props.channel.id }) });
     if (may(props.channel, "CREATE_INSTANT_INVITE")) {
       list.push({ text: text.invite, icon: "mail", run: () => openDialog({ kind: "invite", channelId: props.channel.id }) });
     }
@@ -187,15 +191,16 @@ function Entry(props: { channel: Channel; isNear: boolean }): JSX.Element {
     // The count follows the name as it does on screen, which voice control needs.
     const counted = count() ? text.mentions({ name: name(), count: count() }) : name();
     const typed = kind ? kind({ name: counted }) : counted;
-    const locked = isRestricted(props.channel) ? text.private({ name: typed }) : typed;
+    const locked = isRestricted(props.channel) || props.channel.temporary?.locked ? text.private({ name: typed }) : typed;
     const named = props.channel.nsfw ? text.adults({ name: locked }) : locked;
-    return !count() && unread() ? text.unread({ name: named }) : named;
+    const drafted = showsDraft(props.channel.id) ? home.hasDraft({ name: named }) : named;
+    return !count() && unread() ? text.unread({ name: drafted }) : drafted;
   };
   const inside = () => (
     <>
       <span class={styles.icon}>
         <Icon name={voice() && !enterable() ? "lock" : channelIcon(props.channel)} size={18} />
-        <Show when={isRestricted(props.channel) && (!voice() || enterable())}>
+        <Show when={(isRestricted(props.channel) || props.channel.temporary?.locked) && (!voice() || enterable())}>
           <Icon name="lock" size={14} class={styles.mark} />
         </Show>
       </span>
@@ -210,9 +215,10 @@ function Entry(props: { channel: Channel; isNear: boolean }): JSX.Element {
           </span>
         )}
       </Show>
-      <Show when={props.channel.user_limit}>
+      <Show when={!props.channel.creates_rooms && props.channel.user_limit}>
         {(limit) => <span class={styles.limit} data-badge={`${voicesIn(props.channel).length}/${limit()}`} />}
       </Show>
+      <DraftMark channelId={props.channel.id} />
       <Badge count={count()} class={styles.count} />
     </>
   );

@@ -2,13 +2,12 @@
 import { createMemo, createSignal, type JSX, Show, Suspense } from "solid-js";
 import { changeChannel, voiceRegions } from "../../../actions/guilds/guilds.ts";
 import { retentionOf } from "../../../actions/moderation/retention/rules.ts";
-import { hasThreads, isForum } from "../../../core/threads/threads.ts";
+import { isForum } from "../../../core/threads/threads.ts";
 import { ChannelType, type Id } from "../../../core/api/types.ts";
 import { channelSettings } from "../../../i18n/channelSettings.ts";
-import { copies } from "../../../i18n/copies.ts";
 import { dialogs } from "../../../i18n/dialogs.ts";
 import { forums } from "../../../i18n/forums.ts";
-import { threadLinks } from "../../../i18n/threadLinks.ts";
+import { voiceRooms } from "../../../i18n/voiceRooms.ts";
 import { channelName, channels, isVoice, may } from "../../../store/guilds/channels.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { Dialog } from "../../../ui/Dialog.tsx";
@@ -17,6 +16,7 @@ import { attempt } from "../../../ui/toast.tsx";
 import type { IconName } from "../../../ui/Icon.tsx";
 import styles from "./channels.module.css";
 import { categoryOptions } from "./categories.ts";
+import { type ChannelTab as Tab, channelTabs } from "./channelTabs.ts";
 import { createPrivacyDraft } from "./privacyDraft.ts";
 import { PrivacyFields } from "./PrivacyFields.tsx";
 import { VoiceFields } from "./VoiceFields.tsx";
@@ -26,8 +26,6 @@ import { draftOf } from "../../shell/drafts.ts";
 import { EditorField } from "../../messages/editor/EditorField.tsx";
 import { askToDeleteChannel } from "../../shell/questions.ts";
 import { createResource } from "../../../ui/loading/resource.ts";
-import { archive } from "../../../i18n/archive.ts";
-import { serverConfig } from "../../../store/shell/serverConfig.ts";
 import { ArchiveSettings } from "../../community/archive/ArchiveSettings.tsx";
 import { Presets } from "../../../ui/fields/Presets.tsx";
 import { narrow } from "../../../ui/media.ts";
@@ -40,14 +38,12 @@ import { WebhookList } from "../../webhooks/WebhookList.tsx";
 
 const text = dialogs.channel;
 
-type Tab = "overview" | "threads" | "permissions" | "webhooks" | "followers" | "retention" | "archive";
-
 const ICONS: Record<Tab, IconName> = { overview: "pencil", threads: "thread", permissions: "lock", webhooks: "link", followers: "megaphone", retention: "clock", archive: "globe" };
 
-export function EditChannel(props: { channelId: Id; onClose: () => void }): JSX.Element {
+export function EditChannel(props: { channelId: Id; tab?: Tab; onClose: () => void }): JSX.Element {
   const channel = () => channels[props.channelId];
   // A phone starts with the list of tabs, and shows each of them as a page.
-  const [chosenTab, setTab] = createSignal<Tab | undefined>(narrow() ? undefined : "overview");
+  const [chosenTab, setTab] = createSignal<Tab | undefined>(props.tab ?? (narrow() ? undefined : "overview"));
   const tab = () => chosenTab() ?? (narrow() ? undefined : "overview");
   const name = draftOf(`${props.channelId}.name`, () => channel()?.name ?? "");
   const topic = draftOf(`${props.channelId}.topic`, () => channel()?.topic ?? "");
@@ -60,6 +56,7 @@ export function EditChannel(props: { channelId: Id; onClose: () => void }): JSX.
   const bitrate = draftOf(`${props.channelId}.bitrate`, () => String(channel()?.bitrate ?? 64_000));
   const videoQuality = draftOf(`${props.channelId}.video`, () => String(channel()?.video_quality_mode ?? 1));
   const encryption = draftOf(`${props.channelId}.encryption`, () => channel()?.voice_encryption ?? "preferred");
+  const rooms = draftOf(`${props.channelId}.rooms`, () => String(channel()?.creates_rooms ?? false));
   const userLimit = draftOf(`${props.channelId}.limit`, () => String(channel()?.user_limit || ""));
   const guildId = channel()?.guild_id ?? "";
   const privacy = createPrivacyDraft(guildId, () => channel()?.permission_overwrites ?? []);
@@ -80,16 +77,7 @@ export function EditChannel(props: { channelId: Id; onClose: () => void }): JSX.
   const forum = () => isForum(channel());
   const manage = () => may(channel(), "MANAGE_CHANNELS");
   const canSetPrivacy = createMemo(() => manage() && may(channel(), "MANAGE_ROLES"));
-  const hasWebhooks = createMemo(() => !category() && may(channel(), "MANAGE_WEBHOOKS"));
-  const tabs = (): [Tab, string][] => {
-    const hooks: [Tab, string][] = hasWebhooks() ? [["webhooks", text.webhooks]] : [];
-    if (hasWebhooks() && channel()?.type === ChannelType.ANNOUNCEMENT) hooks.push(["followers", copies.followers.title]);
-    const threads: [Tab, string][] = manage() && (forum() || hasThreads(channel())) ? [["threads", forum() ? forums.posts : threadLinks.list]] : [];
-    const retention: [Tab, string][] = !category() && may(channel(), "ADMINISTRATOR") ? [["retention", channelSettings.retention]] : [];
-    const isPublishable = channel()?.archive || (serverConfig().public_archive && (forum() || channel()?.type === ChannelType.ANNOUNCEMENT));
-    const publishing: [Tab, string][] = isPublishable && manage() && may(channel(), "MANAGE_GUILD") ? [["archive", archive.title]] : [];
-    return [["overview", text.overview], ...threads, ["permissions", text.permissions], ...hooks, ...retention, ...publishing];
-  };
+  const tabs = () => channelTabs(channel());
   /** Send only what was changed here: somebody else may have changed the rest. */
   const apply = async () => {
     const edited = channel();
@@ -105,11 +93,12 @@ export function EditChannel(props: { channelId: Id; onClose: () => void }): JSX.
       ...(bitrate.changed() && { bitrate: Number(bitrate()) }),
       ...(videoQuality.changed() && { video_quality_mode: Number(videoQuality()) }),
       ...(encryption.changed() && { voice_encryption: encryption() }),
+      ...(rooms.changed() && { creates_rooms: rooms() === "true" }),
       ...(userLimit.changed() && { user_limit: Number(userLimit()) }),
       ...(privacy.changed() && { permission_overwrites: privacy.overwrites() }),
     };
     if (Object.keys(change).length) await changeChannel(props.channelId, change);
-    for (const field of [name, topic, slow, region, previews, nsfw, type, parent, bitrate, videoQuality, encryption, userLimit]) field.clear();
+    for (const field of [name, topic, slow, region, previews, nsfw, type, parent, bitrate, videoQuality, encryption, rooms, userLimit]) field.clear();
     props.onClose();
     const movedTo = !change.permission_overwrites && channels[change.parent_id ?? ""];
     if (edited && movedTo && may(edited, "MANAGE_ROLES")) void attempt(() => offerSync(edited, movedTo));
@@ -186,6 +175,9 @@ export function EditChannel(props: { channelId: Id; onClose: () => void }): JSX.
               />
               <Show when={isVoice(one())}>
                 <VoiceFields bitrate={bitrate} videoQuality={videoQuality} userLimit={userLimit} encryption={one().type === ChannelType.STAGE ? undefined : encryption} disabled={!manage()} />
+              </Show>
+              <Show when={one().type === ChannelType.VOICE && !one().temporary}>
+                <Switch label={voiceRooms.createsRooms} hint={voiceRooms.lifetime} checked={rooms() === "true"} disabled={!manage()} onChange={(on) => rooms.set(String(on))} />
               </Show>
               <Show when={regions().length > 1}>
                 <SelectField

@@ -6,6 +6,7 @@ import { unsentIn } from "../../../store/messages/outbox.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { Flame } from "../../../ui/Icon.tsx";
 import { navigate } from "../../../ui/router.ts";
+import { goHome } from "../../shell/pages.ts";
 import { KeptText } from "../../messages/KeptText.tsx";
 import styles from "./Lost.module.css";
 import type { Seen } from "./lostChannel.ts";
@@ -22,7 +23,8 @@ export function Lost(props: { channelId: string; guildId: string | null; seen: S
       const { title, why } = removal ? lost.removal[removal] : lost.community;
       return { title: title({ name: seen.guildName }), why };
     }
-    return { title: lost.channel.title({ name: seen.name }), why: lost.channel.why };
+    const { title, why } = seen.isVoiceRoom ? lost.room : lost.channel;
+    return { title: title({ name: seen.name }), why };
   };
   let title!: HTMLHeadingElement;
   // A key that is still being typed does nothing here.
@@ -38,7 +40,7 @@ export function Lost(props: { channelId: string; guildId: string | null; seen: S
       <Show when={!guild() && removalOf(props.seen?.guildId ?? "") === "banned"}>
         <Button onClick={() => navigate("/settings/cases")}>{lost.appeal}</Button>
       </Show>
-      <Show when={guild()} fallback={<Button kind="primary" onClick={() => navigate("/channels/@me")}>{lost.home}</Button>}>
+      <Show when={guild()} fallback={<Button kind="primary" onClick={() => goHome()}>{lost.home}</Button>}>
         {(one) => (
           <Button kind="primary" onClick={() => navigate(guildPath(one().id))}>
             {lost.toCommunity({ name: one().name })}

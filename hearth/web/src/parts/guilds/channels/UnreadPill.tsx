@@ -1,4 +1,4 @@
-// A button at the edge of the channel list that leads to the next unread channel out of view.
+// A button at the edge of a list that leads to the nearest mention out of view, or else to the nearest unread row.
 import { createSignal, type JSX, onCleanup, onMount, Show } from "solid-js";
 import { shell } from "../../../i18n/shell.ts";
 import { Icon } from "../../../ui/Icon.tsx";
@@ -10,18 +10,23 @@ interface Next {
   named: boolean;
 }
 
-export function UnreadPill(props: { list: () => HTMLElement; side: "above" | "below" }): JSX.Element {
+/** A `compact` pill fits the rail. It ignores rows without mentions, because some community is always unread. */
+export function UnreadPill(props: { list: () => HTMLElement; side: "above" | "below"; compact?: boolean }): JSX.Element {
   const [next, setNext] = createSignal<Next | null>(null);
   const up = props.side === "above";
   const look = () => {
     const view = props.list().getBoundingClientRect();
-    const rows = [...props.list().querySelectorAll<HTMLElement>("a[data-unread]")].filter((row) => {
+    const rows = [...props.list().querySelectorAll<HTMLElement>(props.compact ? "[data-mentions]" : "a[data-unread]")].filter((row) => {
       // Measuring the link would lay out a row that the browser has skipped.
       const box = (row.parentElement ?? row).getBoundingClientRect();
-      return up ? box.bottom < view.top + 8 : box.top > view.bottom - 8;
+      if (up) return box.bottom < view.top + 8;
+      // The rail's badges are at the foot of their rows.
+      return props.compact ? box.bottom > view.bottom : box.top > view.bottom - 8;
     });
-    const row = up ? rows.at(-1) : rows[0];
-    const named = rows.some((one) => one.dataset.mentions);
+    if (up) rows.reverse();
+    const mention = rows.find((one) => one.dataset.mentions);
+    const row = mention ?? rows[0];
+    const named = Boolean(mention);
     setNext((was) => (was?.row === row && was?.named === named ? was : row ? { row, named } : null));
   };
   onMount(() => {
@@ -44,13 +49,18 @@ export function UnreadPill(props: { list: () => HTMLElement; side: "above" | "be
       list.removeEventListener("scroll", look);
     });
   });
+  const label = () => {
+    if (next()?.named) return up ? shell.channels.mentionsAbove : shell.channels.mentionsBelow;
+    return up ? shell.channels.unreadAbove : shell.channels.unreadBelow;
+  };
   return (
-    <div class={styles.edge} data-side={props.side}>
+    <div class={styles.edge} data-side={props.side} data-compact={props.compact || undefined}>
       <Show when={next()}>
         {(one) => (
           <button type="button" class={styles.pill} data-named={one().named || undefined} onClick={() => one().row.scrollIntoView({ block: "center", behavior: "smooth" })}>
             <Icon name={up ? "up" : "down"} size={14} />
-            {up ? shell.channels.unreadAbove : shell.channels.unreadBelow}
+            {props.compact && <Icon name="at" size={14} />}
+            <span classList={{ unseen: props.compact }}>{label()}</span>
           </button>
         )}
       </Show>

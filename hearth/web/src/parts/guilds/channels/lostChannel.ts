@@ -19,6 +19,7 @@ export interface Seen {
   name: string;
   guildId: Id | null;
   guildName: string;
+  isVoiceRoom: boolean;
 }
 
 export interface LostChannel {
@@ -67,7 +68,7 @@ export function lostChannel(current: Accessor<Channel | undefined>, onward: (gui
     const channel = current();
     if (channel) {
       const name = signedName(channel);
-      seen = { id: channel.id, name, guildId: channel.guild_id ?? null, guildName: guilds[channel.guild_id ?? ""]?.name ?? "" };
+      seen = { id: channel.id, name, guildId: channel.guild_id ?? null, guildName: guilds[channel.guild_id ?? ""]?.name ?? "", isVoiceRoom: Boolean(channel.temporary) };
     }
     if (guild === null || channel) return void setLost(null);
     if (isSought()) return void setLost(null);

@@ -1,5 +1,5 @@
 // The composer of a channel: it writes, replies, attaches files, and says why a person can't post.
-import { batch, createComputed, createMemo, createSignal, type JSX, Show, Suspense } from "solid-js";
+import { batch, createComputed, createMemo, createSignal, type JSX, onCleanup, Show, Suspense } from "solid-js";
 import { lazy } from "../../../ui/loading/lazy.ts";
 import type { Planned } from "../../../actions/messages/scheduled.ts";
 import * as actions from "../../../actions/messages/messages.ts";
@@ -20,6 +20,7 @@ import { editing, replyingTo, replyPings, type ReplyTarget, setEditing, setReply
 import { hasStickerPacks } from "../../../store/guilds/guilds.ts";
 import { messages, stretches } from "../../../store/messages/messages.ts";
 import { draft, draftConsent, draftOf } from "../../../store/messages/outbox.ts";
+import { endSelection, isSelecting } from "../../../store/messages/selection.ts";
 import { place } from "../../../store/shell/place.ts";
 import { emoticons } from "../../../store/shell/prefs.ts";
 import { whenSettled } from "../../../store/shell/settled.ts";
@@ -43,6 +44,7 @@ import { isPanelActive, isReplacedByEdit, registerComposer } from "./active.ts";
 import { lastEditable } from "./builtins.ts";
 import { createCramped } from "./cramped.ts";
 import { runAction } from "./runAction.ts";
+import { isLeaving } from "../undo.ts";
 import styles from "./Composer.module.css";
 import { DropFiles } from "./DropFiles.tsx";
 import { typeAnywhere } from "./typeAnywhere.ts";
@@ -62,6 +64,7 @@ const Recorder = lazy(() => import("./Recorder.tsx"));
 const loadScheduledLine = () => import("./ScheduledLine.tsx");
 const ScheduledLine = lazy(loadScheduledLine);
 const SendLater = lazy(() => import("../scheduled/SendLater.tsx"));
+const SelectionBar = lazy(() => import("../selection/SelectionBar.tsx"));
 const loadWarmUp = () => import("../pickers/warmUp.tsx");
 const ExpressionPicker = lazy(() => import("../pickers/ExpressionPicker.tsx"));
 
@@ -154,6 +157,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
   };
   // One step, because the name of a command empties the text again.
   const write = (next: string) => batch(() => draft(id, next));
+  onCleanup(() => endSelection(id));
   typeAnywhere(() => (isActive() ? area() : undefined));
   if (!lineLoaded()) whenSettled(() => loadScheduledLine().then(() => setLineLoaded(true)));
   whenSettled(() => Promise.all([ExpressionPicker.preload(), loadWarmUp().then(({ warmUpPicker }) => warmUpPicker())]));
@@ -214,7 +218,8 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
     if (message.attached && scheduledText() === message.content) write("");
   };
   const editLast = () => {
-    const last = lastEditable(stretches[id]?.ids.flatMap((messageId) => messages[messageId] ?? []) ?? []);
+    const ids = stretches[id]?.ids.filter((messageId) => !isLeaving(messageId)) ?? [];
+    const last = lastEditable(ids.flatMap((messageId) => messages[messageId] ?? []));
     if (last) setEditing(id, last.id);
   };
   const keys = (event: KeyboardEvent) => {
@@ -241,6 +246,11 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
 
   return (
     <div class={styles.composer} data-replaced={isReplacedByEdit(id) || undefined} onMouseDown={keepFocus}>
+      <Show when={isSelecting(id)}>
+        <Suspense>
+          <SelectionBar channelId={id} />
+        </Suspense>
+      </Show>
       <PublicNotice channel={props.channel} />
       <Show when={reply()}>
         <Replying guildId={guildId()} channelId={id} />
@@ -341,7 +351,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
           <Show when={ready()}>
             <IconButton icon="clock" label={composer.later} tip="above" class={styles.clock} onClick={planText} />
           </Show>
-          <Show when={canSpeak()} fallback={<IconButton icon="send" label={composer.send} tip="above" class={styles.send} disabled={!ready()} onClick={submit} onPointerDown={held} onContextMenu={(event) => event.preventDefault()} />}>
+          <Show when={canSpeak()} fallback={<IconButton icon="send" label={composer.send} tip="above" class={styles.send} data-keeps-picker disabled={!ready()} onClick={submit} onPointerDown={held} onContextMenu={(event) => event.preventDefault()} />}>
             <IconButton icon="mic" label={composer.record} tip="above" onClick={() => setRecording(true)} />
           </Show>
         </div>
@@ -362,6 +372,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
               tab={pickerTab()}
               onTab={setPickerTab}
               onEmoji={(emoji) => editor?.insert(emoji.id ? emojiTag(emoji) : (emoji.name ?? ""))}
+              onErase={() => editor?.erase()}
               onSend={dispatch}
               onSchedule={(sticker) => plan({ content: "", stickers: [sticker] })}
               onUpload={canAttach() ? () => chooseFiles(picker) : undefined}

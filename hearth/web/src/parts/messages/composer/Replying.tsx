@@ -1,4 +1,4 @@
-// The bar above the composer that names the person whose message gets a reply.
+// The bar above the composer that shows the message that gets a reply.
 import { type JSX, Show } from "solid-js";
 import { type Id, isWebhook } from "../../../core/api/types.ts";
 import { composer } from "../../../i18n/composer.ts";
@@ -8,6 +8,7 @@ import { myId } from "../../../store/users/session.ts";
 import { IconButton } from "../../../ui/Button.tsx";
 import { Icon } from "../../../ui/Icon.tsx";
 import styles from "./Composer.module.css";
+import { ReplyQuote } from "./ReplyQuote.tsx";
 
 export function Replying(props: { guildId?: Id; channelId: Id }): JSX.Element {
   const ping = () => replyPings(props.channelId);
@@ -17,7 +18,12 @@ export function Replying(props: { guildId?: Id; channelId: Id }): JSX.Element {
         const name = () => authorName(props.guildId, message().author);
         return (
           <div class={styles.replying}>
-            <span class="cut grow">{composer.reply.to({ name: <bdi>{name()}</bdi> })}</span>
+            <div class={styles.original}>
+              <div class="cut">{composer.reply.to({ name: <bdi>{name()}</bdi> })}</div>
+              <Show when={message().id} keyed>
+                {(id) => <ReplyQuote guildId={props.guildId} channelId={props.channelId} messageId={id} />}
+              </Show>
+            </div>
             <Show when={message().author.id !== myId() && !isWebhook(message().author)}>
               <button type="button" class={styles.ping} aria-pressed={ping()} onClick={() => setReplyingTo(props.channelId, message(), !ping())}>
                 <span class="unseen">{composer.reply.mentions({ name: name() })}</span>

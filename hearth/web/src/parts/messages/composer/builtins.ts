@@ -12,6 +12,10 @@ const WRITTEN_TYPES = [0, 19];
 export function isAvailable(command: BuiltinCommand, channel: Channel): boolean {
   if (command === "nick") return Boolean(channel.guild_id) && mayIn(channel.guild_id, "CHANGE_NICKNAME");
   if (command === "thread") return channel.type === ChannelType.TEXT && may(channel, "CREATE_PUBLIC_THREADS");
+  if (command === "ban") return mayIn(channel.guild_id, "BAN_MEMBERS");
+  if (command === "kick") return mayIn(channel.guild_id, "KICK_MEMBERS");
+  if (command === "timeout") return mayIn(channel.guild_id, "MODERATE_MEMBERS");
+  if (command === "purge") return Boolean(channel.guild_id) && may(channel, "MANAGE_MESSAGES");
   return true;
 }
 

@@ -1,4 +1,4 @@
-// Runs the composer's shorthand that sends no message: +:emoji:, s/old/new, /nick and /thread.
+// Runs the composer's shorthand that sends no message: +:emoji:, s/old/new, /nick, /thread and the moderators' commands.
 import { nameAllEmoji } from "../../../actions/messages/emojiNames.ts";
 import { edit, getMessage, newest, react } from "../../../actions/messages/messages.ts";
 import type { ActionIntent } from "../../../core/messages/editor/shorthand.ts";
@@ -86,5 +86,11 @@ export async function runAction(
     if (!takeText()) return;
     editing.add(message.id);
     await edit(message, named, consent).finally(() => editing.delete(message.id));
+  } else if (action.kind === "moderate") {
+    const { command, text } = action;
+    if (!isAvailable(command, channel)) throw new Error(editor.errors.unavailable({ command }));
+    const { prepareCommand } = await import("../../moderation/members/commands.ts");
+    const open = await prepareCommand(command, text, channel, replyTo?.author);
+    if (takeText()) open();
   } else if (takeText()) await runCommand(action.kind, withNames(action.name, channel.guild_id), channel);
 }

@@ -13,9 +13,9 @@ import { muteItem } from "../../notifications/muting.ts";
 import { userSections } from "../../users/menuItems.ts";
 import { askToLeaveGroup } from "../../shell/questions.ts";
 import { readChannels } from "../../notifications/reading.ts";
+import { closeConversation } from "./closeConversation.ts";
 
-/** `onRemove` takes a direct message out of the list. Groups are left instead. */
-export default function PrivateMenu(props: { channel: Channel; at: Spot; onRemove: () => void; onClose: () => void }): JSX.Element {
+export default function PrivateMenu(props: { channel: Channel; at: Spot; onClose: () => void }): JSX.Element {
   const { channel, at } = props;
   const own = (): MenuItem[] =>
     channel.type === ChannelType.GROUP_DM
@@ -23,7 +23,7 @@ export default function PrivateMenu(props: { channel: Channel; at: Spot; onRemov
           { text: shell.header.group, icon: "gear", run: () => openDialog({ kind: "group", channelId: channel.id }) },
           { text: dialogs.confirm.group.action, icon: "logout", bad: true, run: () => askToLeaveGroup(channel) },
         ]
-      : [{ text: shell.direct.closeTalk, icon: "close", run: props.onRemove }];
+      : [{ text: shell.direct.closeTalk, icon: "close", run: () => closeConversation(channel) }];
   const userId = channel.type === ChannelType.DM ? channel.recipient_ids?.[0] : undefined;
   const items = () =>
     joinSections(

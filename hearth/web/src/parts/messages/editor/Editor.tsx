@@ -12,7 +12,7 @@ import { editor as labels } from "../../../i18n/editor.ts";
 import { type Box, boxOf } from "../../../ui/beside.ts";
 import { IconButton } from "../../../ui/Button.tsx";
 import { touch } from "../../../ui/media.ts";
-import { openPicker } from "../pickers/EmojiPickerHost.tsx";
+import { dockOpener, openPicker } from "../pickers/EmojiPickerHost.tsx";
 import { createAutocomplete } from "./autocomplete.ts";
 import { handleCopy, handlePaste } from "./clipboard.ts";
 import styles from "./Editor.module.css";
@@ -21,9 +21,11 @@ import { createModel, type EditorModel } from "./model.ts";
 // Other lists override these styles, so they must precede the lazy ones.
 import "../../../ui/Choices.module.css";
 import { convertAtCaret, handleFormatKey, selectAdjacentToken } from "./typing.ts";
+import { createSelectedRange } from "./selectedRange.ts";
 import { Suggestions } from "./Suggestions.tsx";
 
 const EmojiPicker = lazy(() => import("../pickers/EmojiPicker.tsx"));
+const FormatBar = lazy(() => import("./FormatBar.tsx"));
 
 export interface EditorProps {
   value: string;
@@ -77,11 +79,13 @@ export function Editor(props: EditorProps): JSX.Element {
     },
   });
   const autocomplete = createAutocomplete(model, () => props.allowSilent ?? false);
+  const selectedRange = createSelectedRange(model, () => root);
   const segments = createMemo(() => highlight(model.resolved()));
   const isSuggesting = () => autocomplete.candidates().length > 0;
   const activeOption = () => (autocomplete.selected() < 0 ? "" : `${autocomplete.listId}-${autocomplete.selected()}`);
   // Input methods underline in the text's own color. Phone keyboards compose every word, so they are exempt.
   const isMirrored = () => segments().some((segment) => segment.styles) && (!composing() || touch());
+  const isPickerDocked = () => dockOpener() !== undefined && dockOpener() === emojiButton;
   props.ref?.(model);
 
   const insertEmoji = (emoji: Emoji) => model.insert(emoji.id ? emojiTag(emoji) : (emoji.name ?? ""));
@@ -89,7 +93,7 @@ export function Editor(props: EditorProps): JSX.Element {
   function pickEmoji(): void {
     if (props.onPickEmoji) return props.onPickEmoji(emojiButton);
     // Settings pages and their dialogs have no shared picker.
-    if (props.channel && !root.closest("dialog")) openPicker(emojiButton, scope().guildId, insertEmoji, "text");
+    if (props.channel && !root.closest("dialog")) openPicker(emojiButton, scope().guildId, insertEmoji, "text", model.erase);
     else setPickerAnchor(boxOf(emojiButton));
   }
 
@@ -138,10 +142,18 @@ export function Editor(props: EditorProps): JSX.Element {
           }}
         />
       </div>
+      <Show when={!isSuggesting() && !isPickerDocked() && selectedRange()}>
+        {(range) => (
+          <Suspense>
+            {/* A touch screen has its own menu above the selection. */}
+            <FormatBar model={model} range={range()} inline={touch() && Boolean(props.stacked)} />
+          </Suspense>
+        )}
+      </Show>
       <IconButton
         ref={emojiButton}
-        icon="smile"
-        label={props.emojiLabel ?? labels.insertEmoji}
+        icon={isPickerDocked() ? "keyboard" : "smile"}
+        label={isPickerDocked() ? labels.showKeyboard : (props.emojiLabel ?? labels.insertEmoji)}
         tip="above"
         tabindex={props.frameless ? undefined : -1}
         aria-keyshortcuts="Control+E"
@@ -156,7 +168,7 @@ export function Editor(props: EditorProps): JSX.Element {
         {(at) => (
           <Suspense>
             <EmojiPicker
-              asked={{ at, guildId: scope().guildId, choose: insertEmoji, several: "text" }}
+              asked={{ at, guildId: scope().guildId, choose: insertEmoji, several: "text", erase: model.erase }}
               onClose={() => setPickerAnchor(undefined)}
             />
           </Suspense>

@@ -80,7 +80,7 @@ export function createAutocomplete(model: EditorModel, allowSilent: Accessor<boo
     const { guildId } = model.scope();
     // Without the table, the list has only custom emoji.
     if (sigil === ":") loadEmoji().catch(() => null);
-    if (sigil !== "@" || !query || query.includes(" ") || !guildId || !guilds[guildId]?.large) return;
+    if (sigil !== "@" || !query || query.split(" ").length > 2 || !guildId || !guilds[guildId]?.large) return;
     const timer = setTimeout(() => findMembers(guildId, query, 25), SEARCH_DELAY_MS);
     onCleanup(() => clearTimeout(timer));
   });

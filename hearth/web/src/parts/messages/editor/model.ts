@@ -41,6 +41,8 @@ export interface EditorModel {
   selection: () => Range;
   /** Replace a range, by default the selection, in one native undo step. A string is wire text. */
   insert: (content: string | Doc, range?: Range) => void;
+  /** Do what Backspace does. */
+  erase: () => void;
   /** Run a formatting command. Return whether it applied. */
   format: (command: (edit: Edit) => Edit | null) => boolean;
   /** Load the members whose names were typed. The owner's value then mentions them. */
@@ -110,12 +112,19 @@ export function createModel({ textarea, scope, value, onChange, onInput }: Optio
     write(splice(doc(), target, inserted), target, inserted.text);
   }
 
+  function erase(): void {
+    const { from, to } = selection();
+    const previous = new Intl.Segmenter().segment(doc().text).containing(from - 1);
+    insert("", { from: from < to ? from : (previous?.index ?? from), to });
+  }
+
   function format(command: (edit: Edit) => Edit | null): boolean {
     const edit = command({ text: masked(doc()), ...wholeTokens(doc(), selection()) });
     if (!edit) return false;
-    const next = reformat(doc(), edit.text);
+    const next = reformat(reformat(doc(), edit.stripped ?? edit.text), edit.text);
     const change = diff(doc().text, next.text);
     write(next, change, change.text);
+    textarea().focus();
     textarea().setSelectionRange(edit.from, edit.to);
     return true;
   }
@@ -169,5 +178,5 @@ export function createModel({ textarea, scope, value, onChange, onInput }: Optio
     }),
   );
 
-  return { textarea, scope, doc, resolved, selection, insert, format, loadMembers };
+  return { textarea, scope, doc, resolved, selection, insert, erase, format, loadMembers };
 }

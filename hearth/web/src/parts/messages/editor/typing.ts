@@ -2,11 +2,12 @@
 import { nameEmoji } from "../../../actions/messages/emojiNames.ts";
 import { masked, wholeTokens } from "../../../core/messages/editor/document.ts";
 import { codeAt, scan } from "../../../core/messages/editor/syntax.ts";
-import { link, nextLine, type Style, toggle } from "../../../core/messages/editor/format.ts";
+import { link, nextLine } from "../../../core/messages/editor/format.ts";
+import { toggle } from "../../../core/messages/editor/toggle.ts";
 import { FIXED, pressed } from "../../../core/shell/keys.ts";
 import type { EditorModel } from "./model.ts";
 
-const STYLES: Style[] = ["bold", "italic", "underline", "strike", "code"];
+const STYLES = ["bold", "italic", "underline", "strike", "code"] as const;
 
 /** Run the formatting command of a key. Return whether there was one. */
 export function handleFormatKey(event: KeyboardEvent, model: EditorModel): boolean {

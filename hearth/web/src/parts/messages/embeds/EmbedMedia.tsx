@@ -13,6 +13,7 @@ import styles from "./Embeds.module.css";
 import { GifFrame } from "../gifs/GifFrame.tsx";
 import { LoopingVideo } from "../gifs/LoopingVideo.tsx";
 import { Link } from "../markup/Markdown.tsx";
+import { createSlot } from "../playback/slot.ts";
 import { EmbedImage, ExternalImage } from "./EmbedImage.tsx";
 import { ExternalPlayer } from "./ExternalPlayer.tsx";
 import { directProvider } from "../../../store/messages/gifs/consent.ts";
@@ -49,12 +50,16 @@ export function EmbedMedia(props: { embed: Embed }): JSX.Element {
         </GifFrame>
       </Match>
       <Match when={video.src}>
-        <div class={styles.image}>
-          <video preload={video.poster ? "none" : "metadata"} {...video} controls playsinline />
-        </div>
+        {(src) => {
+          const own = (
+            <video preload={video.poster ? "none" : "metadata"} {...video} controls playsinline />
+          ) as HTMLVideoElement;
+          const slot = createSlot({ url: src(), title: video["aria-label"], own });
+          return <div class={styles.image}>{slot.container}</div>;
+        }}
       </Match>
       <Match when={!isRich && playerFor(embed.url)}>
-        {(player) => <ExternalPlayer player={player()} title={embed.title} poster={video.poster} />}
+        {(player) => <ExternalPlayer player={player()} link={embed.url ?? ""} title={embed.title} poster={video.poster} />}
       </Match>
     </Switch>
   );

@@ -1,12 +1,14 @@
-// One square of the media grid. A spoiler and a video download nothing.
+// One square of the media grid. A spoiler downloads nothing.
 import { createSignal, type JSX, Match, Switch } from "solid-js";
 import { previewUrl } from "../../../core/messages/media/preview.ts";
+import { countdown } from "../../../core/time/duration.ts";
 import { files } from "../../../i18n/files.ts";
 import { blurred } from "../../../ui/blurred.ts";
 import { Icon } from "../../../ui/Icon.tsx";
 import { createImageFailure } from "../../../ui/loading/images.ts";
 import type { Picture } from "../media/viewer.ts";
 import styles from "./Gallery.module.css";
+import { VideoFrame } from "./VideoFrame.tsx";
 
 const TILE_SIZE = { width: 120, height: 120 };
 /** A photo then gets the 256-pixel copy on every screen. The next size has four times the pixels. */
@@ -15,6 +17,12 @@ const PIXEL_RATIO = 1.25;
 export function GalleryTile(props: { picture: Picture; onOpen: () => void }): JSX.Element {
   const [isRevealed, setRevealed] = createSignal(false);
   const [isLoaded, setLoaded] = createSignal(false);
+  const [decodedSeconds, setDecodedSeconds] = createSignal<number>();
+  const duration = () => {
+    // The server reads the duration from the file's header, even if the browser can't decode the video.
+    const seconds = decodedSeconds() ?? props.picture.video?.duration_secs;
+    return seconds === undefined || isHidden() ? "" : countdown(Math.round(seconds));
+  };
   const [failedUrl, setFailedUrl] = createImageFailure<string>();
   const isHidden = () => props.picture.isSpoiler && !isRevealed();
   const url = () => previewUrl(props.picture, TILE_SIZE, { cover: true, still: true, pixelRatio: PIXEL_RATIO });
@@ -28,7 +36,7 @@ export function GalleryTile(props: { picture: Picture; onOpen: () => void }): JS
       <button
         type="button"
         class={styles.tile}
-        aria-label={label()}
+        aria-label={duration() ? `${label()}, ${duration()}` : label()}
         onClick={() => (isHidden() ? setRevealed(true) : props.onOpen())}
       >
         <Switch>
@@ -36,8 +44,17 @@ export function GalleryTile(props: { picture: Picture; onOpen: () => void }): JS
             <Icon name="eye" />
             <span class="cut">{label()}</span>
           </Match>
-          <Match when={props.picture.video || failedUrl() === url()}>
-            <Icon name={props.picture.video ? "play" : "warning"} />
+          <Match when={props.picture.video}>
+            <VideoFrame url={props.picture.url} onDuration={setDecodedSeconds}>
+              <Icon name="camera" />
+              <bdi class="cut">{props.picture.name}</bdi>
+            </VideoFrame>
+            <span class={styles.duration}>
+              <Icon name="play" size={12} /> {duration()}
+            </span>
+          </Match>
+          <Match when={failedUrl() === url()}>
+            <Icon name="warning" />
             <bdi class="cut">{props.picture.name}</bdi>
           </Match>
           <Match when={true}>

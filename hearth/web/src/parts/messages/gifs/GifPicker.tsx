@@ -19,6 +19,7 @@ import { isAgeRestricted } from "../../../store/guilds/channels.ts";
 import { allowedProvider, directProvider } from "../../../store/messages/gifs/consent.ts";
 import { isProviderGif } from "../../../core/messages/gifs/providerLinks.ts";
 import { ProviderConsent } from "./ProviderConsent.tsx";
+import { SearchOff } from "./SearchOff.tsx";
 
 const SECTIONS = ["favorites", "recent", "trending", "shared"] as const;
 type Section = (typeof SECTIONS)[number];
@@ -71,6 +72,8 @@ export function GifPicker(props: Props): JSX.Element {
 
   const showsProvider = () => wantsProvider() || gifs().some((gif) => isProviderGif(directProvider(), gif.src));
 
+  const lacksSearch = () => !provider() && !gifs().length && !loading() && !error();
+
   async function refresh(): Promise<void> {
     setLibraryError("");
     await loadLibrary().catch((failure) => setLibraryError(reasonOf(failure)));
@@ -114,6 +117,9 @@ export function GifPicker(props: Props): JSX.Element {
         <Show when={showsProvider()}>
           <ProviderConsent onAllow={() => input.focus()} />
         </Show>
+        <Show when={lacksSearch()}>
+          <SearchOff />
+        </Show>
         <GifGrid gifs={gifs()} onChoose={props.onChoose} onLeaveTop={() => input.focus()} />
         <div class={styles.status} role="status">
           <Switch>
@@ -132,7 +138,7 @@ export function GifPicker(props: Props): JSX.Element {
           </Switch>
         </div>
       </div>
-      <Show when={showsProvider()}>
+      <Show when={showsProvider() && !lacksSearch()}>
         <p class={styles.footer}>
           {provider() ? text.poweredBy({ provider: provider() }) : text.localOnly}
         </p>

@@ -39,7 +39,8 @@ export function nameOf(node: Node, guildId: Id | undefined): string {
   return node.type === "time" ? styled(node.seconds, node.style, serverNow()) : "";
 }
 
-function roleName(id: Id, guildId: Id | undefined): string {
+/** Return a role's name, or words for one that has been deleted. */
+export function roleName(id: Id, guildId: Id | undefined): string {
   // The role of everyone is called "@everyone".
   return (guildId && roles[guildId]?.[id]?.name.replace(/^@/, "")) || words.markdown.role;
 }

@@ -5,6 +5,7 @@ import { isExpired, renewUrls } from "../../../actions/messages/media/attachment
 import { hereUrl } from "../../../core/api/cdn.ts";
 import { isPicture } from "../../../core/messages/media/files.ts";
 import type { Attachment, Id } from "../../../core/api/types.ts";
+import { sourceOf } from "../playback/playback.ts";
 import styles from "./Attachments.module.css";
 import { FileLink } from "./FileLink.tsx";
 import { ImageGrid } from "./ImageGrid.tsx";
@@ -24,9 +25,15 @@ export function Attachments(props: { list: Attachment[] | undefined; channelId?:
   );
 }
 
+function identityOf(file: Attachment): string {
+  return JSON.stringify([file.id, sourceOf(file.url), file.url.includes("?"), file.filename, file.flags, file.description]);
+}
+
 function Files(props: { list: Attachment[]; messageId?: Id; hideDownload: boolean }): JSX.Element {
   const [files, setFiles] = createSignal<Attachment[]>([]);
-  createComputed(() => setFiles([...props.list]));
+  // An edit brings the same files as new objects, with new signatures. Drawing them again would hide revealed spoilers.
+  const isReusable = (old: Attachment, file: Attachment) => !isExpired(old) && identityOf(old) === identityOf(file);
+  createComputed(() => setFiles((shown) => props.list.map((file) => shown.find((old) => isReusable(old, file)) ?? file)));
   // URLs last for a day, and a page can stay open for longer.
   let renewing = false;
   const renew = async () => {

@@ -29,9 +29,9 @@ export function ImageGrid(props: { images: ImageFile[]; messageId?: Id; hideDown
   };
   const tileStyle = (file: ImageFile, index: number): JSX.CSSProperties => {
     const { width, height } = tileSize(file, index, count());
-    const shape = { "aspect-ratio": `${width} / ${height}` };
-    if (count() === 1) return { ...shape, width: `${width}px` };
-    return { ...shape, "grid-column": `span ${GRID_COLUMNS / rowLength(index, count())}` };
+    const aspect = `${width} / ${height}`;
+    if (count() === 1) return { "aspect-ratio": aspect, width: `${width}px` };
+    return { "--aspect": aspect, "--span": GRID_COLUMNS / rowLength(index, count()) };
   };
   return (
     <div class={count() === 1 ? styles.single : styles.mosaic}>

@@ -9,6 +9,7 @@ import { common } from "../../../i18n/common.ts";
 import { files as text } from "../../../i18n/files.ts";
 import { media } from "../../../i18n/media.ts";
 import { Button } from "../../../ui/Button.tsx";
+import { createSlot } from "../playback/slot.ts";
 import styles from "./Attachments.module.css";
 import { FileLink } from "./FileLink.tsx";
 import { onReconnect } from "./onReconnect.ts";
@@ -18,7 +19,8 @@ const MIN_WIDTH = 260;
 
 type MediaEvent<Element> = { currentTarget: Element };
 
-export function Player(props: { file: Attachment; hideDownload: boolean }): JSX.Element {
+/** With `hideName`, a video that plays has no caption. */
+export function Player(props: { file: Attachment; hideDownload: boolean; hideName?: boolean }): JSX.Element {
   /** The file's status after an error. If it is "ok", the browser lacks the codec. */
   const [failure, setFailure] = createSignal<FileStatus>();
   const [blank, setBlank] = createSignal(false);
@@ -33,42 +35,49 @@ export function Player(props: { file: Attachment; hideDownload: boolean }): JSX.
   };
   const width = () => (isVideo() && !note() ? `${Math.max(MIN_WIDTH, size().width)}px` : undefined);
 
-  const onError = async ({ currentTarget: { error } }: MediaEvent<HTMLMediaElement>) => {
+  // An element may report its error after its message has gone, when the props can't be read anymore.
+  const onError = async ({ currentTarget: { error, src } }: MediaEvent<HTMLMediaElement>) => {
     // Browsers also report a request that fails at the start as an unsupported format.
-    setFailure(error?.code === MediaError.MEDIA_ERR_NETWORK ? "loadFailed" : await fileStatus(url()));
+    setFailure(error?.code === MediaError.MEDIA_ERR_NETWORK ? "loadFailed" : await fileStatus(src));
   };
   // Without a decoder for HEVC, browsers play the sound and report no error.
   const checkPicture = (event: MediaEvent<HTMLVideoElement>) => setBlank(event.currentTarget.videoWidth === 0);
   onReconnect(() => failure() === "loadFailed" && setFailure(undefined));
 
+  function Media(): JSX.Element {
+    // A new address would interrupt the playback.
+    const src = url();
+    const own = isVideo() ? (
+      <video
+        // With a start time, iOS shows the first frame instead of a black box.
+        src={`${src}#t=0.001`}
+        controls
+        controlslist={props.hideDownload ? "nodownload" : undefined}
+        playsinline
+        preload="metadata"
+        aria-label={label()}
+        data-blank={blank() || undefined}
+        width={size().width}
+        height={size().height}
+        onLoadedMetadata={checkPicture}
+        onLoadedData={checkPicture}
+        onError={onError}
+      />
+    ) : (
+      <audio src={src} controls preload="metadata" aria-label={label()} onError={onError} />
+    );
+    return createSlot({ url: src, title: label(), own: own as HTMLMediaElement }).container;
+  }
+
   return (
     <figure class={styles.player} style={{ width: width() }}>
       <Show when={!failure()}>
-        <Show
-          when={isVideo()}
-          fallback={<audio src={url()} controls preload="metadata" aria-label={label()} onError={onError} />}
-        >
-          <video
-            // With a start time, iOS shows the first frame instead of a black box.
-            src={`${url()}#t=0.001`}
-            controls
-            controlslist={props.hideDownload ? "nodownload" : undefined}
-            playsinline
-            preload="metadata"
-            aria-label={label()}
-            data-blank={blank() || undefined}
-            width={size().width}
-            height={size().height}
-            onLoadedMetadata={checkPicture}
-            onLoadedData={checkPicture}
-            onError={onError}
-          />
-        </Show>
+        <Media />
       </Show>
       <Show when={failure() === "loadFailed"}>
         <Button onClick={() => setFailure(undefined)}>{common.tryAgain}</Button>
       </Show>
-      <Show when={note() || !isVideo() || !props.hideDownload}>
+      <Show when={note() || !isVideo() || !(props.hideDownload || props.hideName)}>
         <figcaption>
           <FileLink file={props.file} note={note()} />
         </figcaption>

@@ -3,7 +3,7 @@ import { createEffect, type JSX, Show, Suspense } from "solid-js";
 import { lazy } from "../../../ui/loading/lazy.ts";
 import { setViewing, viewing } from "./viewer.ts";
 
-const Viewer = lazy(() => import("./Viewer.tsx"));
+const Viewer = lazy(() => import("../viewer/Viewer.tsx"));
 
 export function ViewerHost(): JSX.Element {
   // The list may also run empty while the viewer's code is still loading.

@@ -1,11 +1,14 @@
-// The items of a message's menu that act on an image.
+// The items of a message's menu that act on its images.
 import { saveUrl } from "../../../core/api/cdn.ts";
+import type { Message } from "../../../core/api/types.ts";
 import { previewUrl } from "../../../core/messages/media/preview.ts";
 import { common } from "../../../i18n/common.ts";
+import { files } from "../../../i18n/files.ts";
 import { messages } from "../../../i18n/messages.ts";
-import { saveFile } from "../../shell/saveFile.ts";
+import { saveFile, saveFiles } from "../../shell/saveFile.ts";
 import { say } from "../../../ui/toast.tsx";
 import type { Section } from "../../shell/sections.ts";
+import { hidesDownloads, picturesOf } from "./pictures.ts";
 
 const MAX_COPY_SIZE = { width: 4096, height: 4096 };
 
@@ -24,6 +27,18 @@ function copyImage(url: string): void {
     () => say(common.copied),
     () => say(messages.imageNotCopied, true),
   );
+}
+
+/** Return a function that saves all images and videos of a message, if it has several and may be saved. */
+export function albumSaver(message: Message): (() => void) | undefined {
+  const album = picturesOf([message]);
+  if (album.length < 2 || hidesDownloads(message.channel_id)) return undefined;
+  return () => saveFiles(album.map(({ url, name }) => ({ source: saveUrl(url), name })));
+}
+
+export function albumItems(message: Message): Section {
+  const run = albumSaver(message);
+  return run ? [{ text: files.saveAll, icon: "downloadAll", run }] : [];
 }
 
 /** Return the items for the pressed image, or else the message's only one. `data-image` is empty if downloads are hidden. */

@@ -3,6 +3,7 @@ import { createSignal, type JSX, Show, Suspense } from "solid-js";
 import { lazy } from "../../../ui/loading/lazy.ts";
 import type { Emoji, Id } from "../../../core/api/types.ts";
 import { type Box, boxOf } from "../../../ui/beside.ts";
+import { narrow, touch } from "../../../ui/media.ts";
 import { TopLayer } from "../../users/TopLayer.tsx";
 
 const EmojiPicker = lazy(() => import("./EmojiPicker.tsx"));
@@ -13,13 +14,21 @@ export interface Asked {
   choose: (emoji: Emoji) => void;
   /** The target, if it takes several emoji. Shift keeps the picker open for both, and a touch screen does for text. */
   several?: "text" | "reactions";
+  /** Deletes the character before a text's caret. */
+  erase?: () => void;
 }
+
+/** Return whether the picker of a text takes the keyboard's place. */
+export const docksPicker = (): boolean => narrow() && touch();
+
+/** The button whose picker has the keyboard's place. */
+export const [dockOpener, setDockOpener] = createSignal<Element>();
 
 const [asked, setAsked] = createSignal<Asked | null>(null);
 
 /** Open the picker beside an element; `choose` gets the chosen emoji. */
-export function openPicker(beside: Element, guildId: Id | undefined, choose: (emoji: Emoji) => void, several?: Asked["several"]): void {
-  setAsked({ at: boxOf(beside), guildId, choose, several });
+export function openPicker(beside: Element, guildId: Id | undefined, choose: (emoji: Emoji) => void, several?: Asked["several"], erase?: () => void): void {
+  setAsked({ at: boxOf(beside), guildId, choose, several, erase });
 }
 
 export function EmojiPickerHost(): JSX.Element {

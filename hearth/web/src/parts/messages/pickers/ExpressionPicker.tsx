@@ -24,6 +24,7 @@ interface Props {
   tab: PickerTab;
   onTab: (tab: PickerTab) => void;
   onEmoji: (emoji: Emoji) => void;
+  onErase: () => void;
   onSend: (message: Written) => void;
   onSchedule: (sticker: StickerItem) => void;
   onUpload?: () => void;
@@ -52,7 +53,7 @@ export default function ExpressionPicker(props: Props): JSX.Element {
   }
 
   return (
-    <PickerPanel large label={labelOf(props.tab)} at={props.at} onClose={props.onClose}>
+    <PickerPanel large isForText label={labelOf(props.tab)} at={props.at} onClose={props.onClose}>
       <div role="tablist" class={styles.tabs} onKeyDown={moveBetweenTabs}>
         <For each={props.tabs}>
           {(tab) => (
@@ -77,7 +78,7 @@ export default function ExpressionPicker(props: Props): JSX.Element {
           </Match>
           <Match when={props.tab === "emoji"}>
             <EmojiGrid
-              asked={{ guildId: props.channel.guild_id, choose: props.onEmoji, several: "text" }}
+              asked={{ guildId: props.channel.guild_id, choose: props.onEmoji, several: "text", erase: props.onErase }}
               onClose={props.onClose}
             />
           </Match>

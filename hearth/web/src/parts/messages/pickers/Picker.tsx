@@ -3,12 +3,14 @@ import { createMemo, createSignal, type JSX, Show } from "solid-js";
 import { fold } from "../../../core/text/words.ts";
 import { pickers } from "../../../i18n/pickers.ts";
 import type { IconName } from "../../../ui/Icon.tsx";
+import { Menu, type MenuItem, type Spot } from "../../../ui/Menu.tsx";
 import { withoutKeyboard } from "../../../ui/text/withoutKeyboard.ts";
 import { PickerSearch } from "./PickerSearch.tsx";
 import { PickerTabs } from "./PickerTabs.tsx";
 import { TileGrid } from "./TileGrid.tsx";
 
 export interface Tile {
+  key?: string;
   label: string;
   /** Address of its picture; without one, `glyph` is shown. */
   picture?: string;
@@ -16,6 +18,7 @@ export interface Tile {
   /** Words that find it, in lowercase. */
   words: string;
   choose: () => void;
+  menu?: () => MenuItem[];
 }
 
 export type Group = [name: string, tiles: Tile[], icon?: IconName];
@@ -26,6 +29,8 @@ export function Picker(props: {
   nothing: string;
   columns: number;
   rowPx: number;
+  /** Whether it looks like a phone keyboard's panel: the controls share rows, and lines replace the headings. */
+  compact?: boolean;
   /** Return whether the picker stays open after a click on a tile. */
   staysOpen?: (event: MouseEvent) => boolean;
   /** Whether buttons lead to the groups. */
@@ -33,19 +38,20 @@ export function Picker(props: {
   /** Stands beside the search field. */
   beside?: JSX.Element;
   groups: Group[];
-  /** Groups that are shown only without a search. */
+  /** Groups that are shown only without a search. An empty one is just its heading. */
   first?: Group[];
   /** Return what a search finds, the best first; without it, all tiles whose words match. */
   search?: (query: string) => Tile[];
   onClose: () => void;
 }): JSX.Element {
   const [query, setQuery] = createSignal("");
+  const [menu, setMenu] = createSignal<{ tile: Tile; at: Spot }>();
   let input!: HTMLInputElement;
   let shelf!: HTMLDivElement;
 
   const shown = createMemo<Group[]>(() => {
     const words = query().toLowerCase().split(/\s+/).filter(Boolean);
-    if (!words.length) return [...(props.first ?? []), ...props.groups].filter(([, list]) => list.length > 0);
+    if (!words.length) return [...(props.first ?? []), ...props.groups.filter(([, list]) => list.length > 0)];
     if (props.search) return [[pickers.found, props.search(words.join(" "))] as Group].filter(([, list]) => list.length > 0);
     return props.groups
       .map(([name, list]): Group => [name, list.filter((one) => words.every((word) => fold(one.words).includes(fold(word))))])
@@ -56,6 +62,11 @@ export function Picker(props: {
     if (props.staysOpen?.(event)) return withoutKeyboard(() => tile.choose(), document.activeElement === input ? input : (event.currentTarget as HTMLElement));
     props.onClose();
     tile.choose();
+  };
+  const closeMenu = () => {
+    setMenu(undefined);
+    // The menu's action may replace the tile that had the focus.
+    queueMicrotask(() => document.activeElement === document.body && shelf.querySelector<HTMLElement>("[tabindex='0']")?.focus({ preventScroll: true }));
   };
   const search = (text: string) => {
     shelf.scrollTop = 0;
@@ -70,7 +81,10 @@ export function Picker(props: {
       <Show when={props.tabs && !query().trim()}>
         <PickerTabs groups={shown()} list={() => shelf} />
       </Show>
-      <TileGrid ref={shelf} groups={shown()} columns={props.columns} rowPx={props.rowPx} emptyText={props.nothing} onChoose={choose} onLeave={() => input.focus()} />
+      <TileGrid ref={shelf} groups={shown()} columns={props.columns} rowPx={props.rowPx} compact={props.compact} emptyText={props.nothing} onChoose={choose} onMenu={(tile, at) => menu() || setMenu({ tile, at })} onLeave={() => input.focus()} />
+      <Show when={menu()} keyed>
+        {({ tile, at }) => <Menu label={tile.label} at={at} items={tile.menu?.() ?? []} onClose={closeMenu} />}
+      </Show>
     </>
   );
 }

@@ -1,5 +1,7 @@
 // A picker's scrolling grid. Only the rows near the viewport exist, and arrow keys reach all the others.
 import { createEffect, createMemo, createSignal, For, Index, type JSX, on, type Ref } from "solid-js";
+import { below, type Spot } from "../../../ui/Menu.tsx";
+import { longPress } from "../../../ui/press.ts";
 import styles from "./Picker.module.css";
 import type { Group, Tile } from "./Picker.tsx";
 
@@ -22,17 +24,24 @@ interface Props {
   groups: Group[];
   columns: number;
   rowPx: number;
+  compact?: boolean;
   emptyText: string;
   onChoose: (tile: Tile, event: MouseEvent) => void;
+  onMenu: (tile: Tile, at: Spot) => void;
   /** Called for the up arrow in the first row. */
   onLeave: () => void;
 }
 
-function layOut(groups: Group[], columns: number, rowPx: number): Row[] {
+/** A compact grid shows a heading only if that is all of its group. */
+const headingPx = (tiles: Tile[], compact?: boolean) => (compact && tiles.length ? 0 : HEADING_PX);
+
+function layOut({ groups, columns, rowPx, compact }: Props): Row[] {
   const rows: Row[] = [];
+  let headingsPx = 0;
   for (const [group, [, tiles]] of groups.entries()) {
+    headingsPx += headingPx(tiles, compact);
     for (let start = 0; start < tiles.length; start += columns) {
-      const top = (group + 1) * HEADING_PX + rows.length * rowPx;
+      const top = headingsPx + rows.length * rowPx;
       rows.push({ index: rows.length, group, top, tiles: tiles.slice(start, start + columns) });
     }
   }
@@ -40,7 +49,7 @@ function layOut(groups: Group[], columns: number, rowPx: number): Row[] {
 }
 
 export function TileGrid(props: Props): JSX.Element {
-  const rows = createMemo(() => layOut(props.groups, props.columns, props.rowPx));
+  const rows = createMemo(() => layOut(props));
   const [scrollTop, setScrollTop] = createSignal(0);
   /** The one tile that Tab reaches. */
   const [cursor, setCursor] = createSignal({ row: 0, column: 0 });
@@ -100,6 +109,15 @@ export function TileGrid(props: Props): JSX.Element {
           aria-label={tile.label}
           onFocusIn={() => setCursor({ row: row.index, column })}
           onClick={(event) => props.onChoose(tile, event)}
+          onPointerDown={(event) => {
+            const button = event.currentTarget;
+            if (tile.menu) longPress(() => props.onMenu(tile, below(button)))(event);
+          }}
+          onContextMenu={(event) => {
+            if (!tile.menu) return;
+            event.preventDefault();
+            props.onMenu(tile, below(event.currentTarget));
+          }}
         >
           {tile.picture ? <img src={tile.picture} alt="" decoding="async" /> : tile.glyph}
         </button>
@@ -111,6 +129,7 @@ export function TileGrid(props: Props): JSX.Element {
     <div
       ref={props.ref}
       class={styles.list}
+      data-compact={props.compact || undefined}
       style={{ "--columns": props.columns, "--row": `${props.rowPx}px` }}
       onScroll={onScroll}
       onKeyDown={onKeyDown}
@@ -119,11 +138,13 @@ export function TileGrid(props: Props): JSX.Element {
         {(group, index) => (
           <section
             aria-label={group()[0]}
-            style={{ height: `${HEADING_PX + Math.ceil(group()[1].length / props.columns) * props.rowPx}px` }}
+            style={{
+              height: `${headingPx(group()[1], props.compact) + Math.ceil(group()[1].length / props.columns) * props.rowPx}px`,
+            }}
           >
-            <h3 class="cut" dir="auto">
+            <h2 class={headingPx(group()[1], props.compact) ? "cut" : "unseen"} dir="auto">
               {group()[0]}
-            </h3>
+            </h2>
             <For each={rendered().filter((row) => row.group === index)}>{renderRow}</For>
           </section>
         )}

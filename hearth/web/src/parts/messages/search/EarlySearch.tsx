@@ -3,14 +3,14 @@ import { createSignal, type JSX, onMount, untrack } from "solid-js";
 import { searchLabel } from "../../../i18n/shell.ts";
 import { setPanel } from "../../../store/shell/place.ts";
 
-const nothing = { text: "", entered: false };
+const nothing: { text: string; entered: boolean; everywhere?: boolean } = { text: "", entered: false };
 /** The search that waits for the panel's field. */
 const [early, setEarly] = createSignal(nothing);
 export { early };
 
 /** Open the panel, and search for a text. Without one, the panel shows the last search. */
-export function searchMessages(text = ""): void {
-  if (text) setEarly({ text, entered: true });
+export function searchMessages(text = "", { everywhere = false } = {}): void {
+  if (text) setEarly({ text, entered: true, everywhere });
   setPanel("search");
   document.querySelector<HTMLElement>("[data-search] input")?.focus();
 }

@@ -127,6 +127,12 @@ export default function Search(props: { channel?: Channel }): JSX.Element {
                 <Button onClick={() => void find({ page: search.page })}>{common.tryAgain}</Button>
               </div>
             </Match>
+            <Match when={search.phase === "there" && !search.messages.length && !hasTitles() && !search.everywhere && search.elsewhere !== false}>
+              <Nothing icon="search">{search.elsewhere ? words.elsewhere : words.noResultsHere}</Nothing>
+              <div class={styles.again}>
+                <Button kind="primary" onClick={() => widen(true)}>{words.searchEverywhere}</Button>
+              </div>
+            </Match>
             <Match when={search.phase === "there" && !search.messages.length && !hasTitles()}>
               <Nothing icon="search">{words.noResults}</Nothing>
             </Match>

@@ -7,7 +7,7 @@ import type { Channel } from "../../../core/api/types.ts";
 import { search as words } from "../../../i18n/search.ts";
 import { searchLabel } from "../../../i18n/shell.ts";
 import { guilds } from "../../../store/guilds/guilds.ts";
-import { search } from "../../../store/messages/search.ts";
+import { search, setSearch } from "../../../store/messages/search.ts";
 import offered from "../../../ui/Choices.module.css";
 import { Icon } from "../../../ui/Icon.tsx";
 import { touch } from "../../../ui/media.ts";
@@ -68,9 +68,10 @@ export function SearchBox(props: { channel?: Channel; ref: (field: SearchField) 
   });
   // Text from the search box, or that was typed while the panel loaded, goes on. An old search is replaced.
   createEffect(
-    on(early, ({ text: typed, entered }) => {
+    on(early, ({ text: typed, entered, everywhere }) => {
       if (!typed) return;
       takeEarly();
+      if (everywhere) setSearch({ everywhere });
       write(typed);
       input.setSelectionRange(typed.length, typed.length);
       if (!entered) return;

@@ -26,8 +26,8 @@ export function placeOf(id: Id): string {
   return search.everywhere ? whereIs(id) : placeName(channel);
 }
 
-export function openMessage(message: Message): void {
-  const recipients = closedDm(message.channel_id)?.recipient_ids;
+export function openMessage(message: Message, closed = closedDm(message.channel_id)): void {
+  const recipients = closed?.recipient_ids;
   // With several recipients, this would create a new group.
   if (recipients?.length === 1) void attempt(() => openDm([...recipients]).then(() => jumpTo(message)));
   else jumpTo(message);

@@ -1,11 +1,11 @@
 // @vitest-environment happy-dom
 import { createRoot, createSignal } from "solid-js";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { ann, logIn, M1, M2, M3, message, receive, storedChannel, TEXT } from "../../../../tests/support/session.ts";
+import { ann, logIn, M1, M2, M3, message, ready, receive, storedChannel, TEXT } from "../../../../tests/support/session.ts";
 import { place } from "../../../store/messages/messages.ts";
 import { lastRead, mentionsIn, readAgain } from "../../../store/notifications/reads.ts";
 import { connectionIs } from "../../../store/users/session.ts";
-import { type Backlog, followBacklog, onReadElsewhere } from "./backlog.ts";
+import { type Backlog, followBacklog, onReadElsewhere, onRewind } from "./backlog.ts";
 import { rememberSpot, spotIn } from "./spots.ts";
 import type { Anchor } from "./anchor.ts";
 
@@ -117,4 +117,18 @@ test("the divider follows another device, but not the reader", () => {
   for (const message_id of [M1, M3, M4]) receive("MESSAGE_ACK", { channel_id: TEXT, message_id });
   stop();
   expect(follow.mock.calls).toEqual([[M3]]);
+});
+
+test("a mark that moves back is noticed, also if only a new session brings it", () => {
+  const notify = vi.fn<() => void>();
+  const dispose = createRoot((end) => {
+    onRewind(storedChannel(TEXT), notify);
+    return end;
+  });
+  receive("MESSAGE_ACK", { channel_id: TEXT, message_id: M4 });
+  expect(notify).not.toHaveBeenCalled();
+  receive("READY", ready({ read_state: [{ id: TEXT, last_message_id: M2 }] }));
+  markUnread();
+  expect(notify).toHaveBeenCalledTimes(2);
+  dispose();
 });

@@ -1,5 +1,5 @@
 // Moves the read mark along while somebody reads a backlog, so that any device continues there.
-import { type Accessor, createEffect, createMemo, on, onCleanup, untrack } from "solid-js";
+import { type Accessor, createComputed, createEffect, createMemo, on, onCleanup, untrack } from "solid-js";
 import { read } from "../../../actions/messages/messages.ts";
 import { flushMarks, unconfirmed } from "../../../actions/notifications/readMarks.ts";
 import { compare } from "../../../core/api/snowflake.ts";
@@ -64,6 +64,12 @@ export function followBacklog(channel: Channel, isReading: Accessor<boolean>, vi
     });
   });
   return { sample: () => untrack(sample), save: () => void untrack(save) };
+}
+
+/** Call `notify` when read messages become unread again, before any effect could mark them as read. */
+export function onRewind(channel: Channel, notify: () => void): void {
+  const mark = createMemo(() => lastRead(channel));
+  createComputed(on(mark, (now, before) => before && compare(now, before) < 0 && notify()));
 }
 
 /** Call `follow` with the new mark when another device or tab reads a part of the backlog. */

@@ -17,6 +17,8 @@ export const newestIn = (channel: Channel): Id | null | undefined =>
 
 export const hasUnread = (channel: Channel): boolean => isNewIn(channel, newestIn(channel));
 
+const isMine = (id: Id) => messages[id]?.author.id === myId();
+
 /** Return the rows whose last line is in view. */
 export function visibleRows(timeline: Element): HTMLElement[] {
   const view = timeline.getBoundingClientRect();
@@ -43,7 +45,7 @@ export function trackProgress(channel: Channel, { maySkip = false } = {}): (visi
     if (!stretch) return seen;
     const { atStart, atEnd, gapAfter, stale } = stretch;
     const ids = unwrap(stretch.ids);
-    for (const id of visible) if (ids.includes(id) && hadTimeFor(id)) shown.add(id);
+    for (const id of visible) if (ids.includes(id) && (isMine(id) || hadTimeFor(id))) shown.add(id);
     const mark = lastRead(channel);
     // A cached history may start after the first unread message.
     let previous = atStart ? "0" : (ids[0] ?? "0");
@@ -52,7 +54,7 @@ export function trackProgress(channel: Channel, { maySkip = false } = {}): (visi
       const isNext = compare(previous, mark) <= 0 || compare(previous, seen ?? "0") <= 0;
       if (!isNext && !(maySkip && seen)) break;
       // A channel opens below the reader's own messages.
-      const isOwn = !maySkip && compare(id, mark) > 0 && messages[id]?.author.id === myId();
+      const isOwn = !maySkip && compare(id, mark) > 0 && isMine(id);
       if (shown.has(id) || isOwn) seen = newer(seen, id) ?? undefined;
       previous = id;
     }

@@ -13,9 +13,11 @@ import { place } from "../../../store/shell/place.ts";
 import { isBeingRead, isKeptUnread, isNewIn, lastRead, readAgain, readingIs } from "../../../store/notifications/reads.ts";
 import { seemsConnected, session } from "../../../store/users/session.ts";
 import { say } from "../../../ui/toast.tsx";
+import { withoutHidden } from "../undo.ts";
 import { Anchor, type Scroller, type Spot } from "./anchor.ts";
 import { attention } from "./attention.ts";
-import { type Backlog, followBacklog, onReadElsewhere } from "./backlog.ts";
+import { markChannelAsRead } from "../../notifications/reading.ts";
+import { type Backlog, followBacklog, onReadElsewhere, onRewind } from "./backlog.ts";
 import { dropsFarRows } from "./far.ts";
 import { hasUnread, newestIn, visibleRows } from "./progress.ts";
 import { nextRows, type Rows } from "./rows.ts";
@@ -106,7 +108,7 @@ export function createVisit(opened: Channel, { list, setList, made, shown, first
   const keys = createMemo(() => {
     const pending = stretch() && !stretch()?.atEnd ? [] : outgoingIn(id).map((one) => `~${one.nonce}`);
     // IDs are replaced as a whole, so nothing has to watch each of them.
-    return [...withEphemeral(id, unwrap(stretch()?.ids ?? []), stretch()), ...pending];
+    return [...withEphemeral(id, withoutHidden(unwrap(stretch()?.ids ?? [])), stretch()), ...pending];
   });
   const [atFirst, setAtFirst] = createSignal(false);
   // The bar stays until the channel is read. If the reader was at its end, it stays until they know the first one too.
@@ -309,10 +311,10 @@ export function createVisit(opened: Channel, { list, setList, made, shown, first
 
   const markRead = () => {
     setNewAfter(null);
-    actions.read(id);
+    markChannelAsRead(id);
   };
 
-  const present = async () => {
+  const showEnd = async () => {
     away = false;
     if (!stretch()?.atEnd) await guard(actions.present(id));
     await followed();
@@ -320,7 +322,20 @@ export function createVisit(opened: Channel, { list, setList, made, shown, first
     anchor.toEnd();
     isPlaced = true;
     setStuck(true);
-    setHasJumped(false);
+  };
+
+  const present = async () => {
+    await showEnd();
+    if (!hasEnded) setHasJumped(false);
+  };
+
+  /** Show the author's new message. The unread ones that this passes stay unread. */
+  const showPosted = async () => {
+    backlog?.save();
+    if (followsEnd() || !unseen()) return present();
+    setHasJumped(true);
+    await showEnd();
+    look();
   };
 
   const returnTo = (spot: Spot | null) => {
@@ -356,6 +371,8 @@ export function createVisit(opened: Channel, { list, setList, made, shown, first
     createComputed(
       on(newest, (key) => isNewIn(opened, key) && stuck() && !(isCurrent() && focused()) && setHasJumped(true), { defer: true }),
     );
+    // Undo and "Mark unread" put a backlog above the view. After a new session, nothing else says that it was deliberate.
+    onRewind(channels[id] ?? opened, () => setHasJumped(true));
     createEffect(on([hasJumped, unseen, focused, isCurrent], () => hasJumped() && queueMicrotask(look)));
     onReadElsewhere(channels[id] ?? opened, (mark) => {
       setNewAfter(mark);
@@ -391,7 +408,7 @@ export function createVisit(opened: Channel, { list, setList, made, shown, first
         (nonce, before) => {
           if (!nonce || nonce === before) return;
           setKnows(true);
-          void present();
+          void showPosted();
         },
         { defer: true },
       ),

@@ -23,7 +23,7 @@ const text = dialogs.moderate;
 
 export type Deed = "timeout" | "kick" | "ban" | "messages";
 
-const TIMES: [string, string][] = [60, 300, 3600, 86_400, 604_800].map((seconds) => [String(seconds), span(seconds)]);
+const TIMES_S = [60, 300, 3600, 86_400, 604_800];
 const DELETED: [string, string][] = [["0", text.none], ["3600", text.hour], ["86400", text.day], ["604800", text.week]];
 
 /** Show for whom an action on many failed, and return the others. */
@@ -33,8 +33,8 @@ export function reported(guildId: Id, { done, failed }: Outcome): Id[] {
   return done;
 }
 
-/** "messages" takes one person. */
-export function Act(props: { guildId: Id; userIds: Id[]; what: Deed; onClose: () => void; onDone?: () => void }): JSX.Element {
+/** "messages" takes one person. `reason` and `seconds` fill in the fields. */
+export function Act(props: { guildId: Id; userIds: Id[]; what: Deed; reason?: string; seconds?: number; onClose: () => void; onDone?: () => void }): JSX.Element {
   // People who are removed lose their nicknames here, so the words are chosen before.
   const { guildId, userIds, what, onClose, onDone } = props;
   const first = userIds[0] as Id;
@@ -42,9 +42,11 @@ export function Act(props: { guildId: Id; userIds: Id[]; what: Deed; onClose: ()
   const name = nameIn(guildId, first);
   const many = userIds.length > 1 ? namesOf(guildId, userIds) : "";
   const words = what === "messages" ? desk.act.messages : text[what];
-  const times = userIds.some((id) => isTimedOut(guildId, id)) ? [...TIMES, ["0", text.end] as [string, string]] : TIMES;
-  const [reason, setReason] = createSignal("");
-  const [seconds, setSeconds] = createSignal(what === "timeout" ? 3600 : 0);
+  const [reason, setReason] = createSignal(props.reason?.slice(0, 512) ?? "");
+  // Most bans are for what someone has just posted, and Undo brings the messages back.
+  const [seconds, setSeconds] = createSignal(props.seconds ?? 3600);
+  const times = [...new Set([...TIMES_S, seconds()])].sort((a, b) => a - b).map((each): [string, string] => [String(each), span(each)]);
+  if (userIds.some((id) => isTimedOut(guildId, id))) times.push(["0", text.end]);
   const [busy, setBusy] = createSignal(false);
 
   const send = async (): Promise<Id[]> => {

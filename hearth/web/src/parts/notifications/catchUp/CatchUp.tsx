@@ -90,7 +90,7 @@ export default function CatchUp(): JSX.Element {
     onSwipe(card, (direction) => {
       if (direction === "up" || direction === "down" || !pass.current() || isBusy()) return undefined;
       dialog.dataset.swipe = direction;
-      return slideOut(card, direction, direction === "right" ? commands.read : commands.skip);
+      return slideOut(card, direction, direction === "left" ? commands.read : commands.skip);
     });
   });
   const timer = setInterval(measure, POLL_INTERVAL_MS);

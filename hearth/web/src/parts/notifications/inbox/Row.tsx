@@ -1,5 +1,5 @@
-// The inbox's rows. A tap opens one. A swipe, its button or a key clears it.
-import { createSignal, type JSX, onCleanup, onMount, Show } from "solid-js";
+// The inbox's rows. A tap opens one. A swipe to the left, its button or a key clears it.
+import { createMemo, createSignal, type JSX, onCleanup, onMount, Show } from "solid-js";
 import { meetThread } from "../../../actions/threads/meeting.ts";
 import { createdMs } from "../../../core/api/snowflake.ts";
 import type { Id, Message } from "../../../core/api/types.ts";
@@ -11,10 +11,10 @@ import { isMessageGated, sourceGate } from "../../../store/moderation/ageGate.ts
 import { isBlocked } from "../../../store/users/relationships.ts";
 import { IconButton } from "../../../ui/Button.tsx";
 import { Icon, type IconName } from "../../../ui/Icon.tsx";
-import { narrow } from "../../../ui/media.ts";
 import { onSwipe, slideOut } from "../../../ui/swipe.ts";
 import { attempt } from "../../../ui/toast.tsx";
-import { shortTime } from "../../messages/dms/DmPreview.tsx";
+import { WindowedList } from "../../../ui/WindowedList.tsx";
+import { shortTime } from "../../home/LastLine.tsx";
 import { jumpTo } from "../../messages/jump.ts";
 import { MessagePreview } from "../../messages/markup/Markdown.tsx";
 import { isWrittenByPerson } from "../../messages/messageMenu.ts";
@@ -35,6 +35,8 @@ interface Clear {
 }
 
 interface RowProps {
+  /** The ID under which `Rows` lists it. */
+  id: Id;
   title: string;
   face: JSX.Element;
   /** The message whose time is shown. */
@@ -44,20 +46,31 @@ interface RowProps {
   clear: Clear;
   /** Further buttons. */
   tools?: JSX.Element;
-  /** Stands outside the link, so it may have controls. */
-  footer?: JSX.Element;
-  ref?: (row: HTMLElement) => void;
   children: JSX.Element;
 }
 
-const rowsIn = (list: Element | null) => [...(list?.querySelectorAll<HTMLElement>("article:not([hidden])") ?? [])];
+const rowsIn = (list: Element | null) => [...(list?.querySelectorAll<HTMLElement>("article") ?? [])];
 const focusRow = (row: Element | undefined) => row?.querySelector<HTMLElement>("a, button")?.focus();
 
 export const channelPath = (id: Id): string => `/channels/${channels[id]?.guild_id ?? "@me"}/${id}`;
 
-/** The scrolling list. With `clearsFirst`, the key also works while no row has the focus. */
-export function Rows(props: { label: string; clearsFirst?: boolean; children: JSX.Element }): JSX.Element {
+/** A row goes at once, and comes back if the server refuses. */
+const [clearing, setClearing] = createSignal<Id[]>([]);
+
+interface RowsProps {
+  label: string;
+  ids: Id[];
+  row: (id: Id) => JSX.Element;
+  /** Whether the key also works while no row has the focus. */
+  clearsFirst?: boolean;
+  /** Stands above the rows. */
+  children: JSX.Element;
+}
+
+/** The scrolling list. */
+export function Rows(props: RowsProps): JSX.Element {
   let list!: HTMLDivElement;
+  const ids = createMemo(() => props.ids.filter((id) => !clearing().includes(id)));
   function onKeyDown(event: KeyboardEvent): void {
     const target = event.target as HTMLElement;
     if (event.ctrlKey || event.metaKey || event.altKey || target.closest("[role=menu]")) return;
@@ -81,6 +94,9 @@ export function Rows(props: { label: string; clearsFirst?: boolean; children: JS
   return (
     <div ref={list} class={styles.rows} tabindex="-1" role="group" aria-label={props.label} data-controls>
       {props.children}
+      <WindowedList each={ids()} scroller={() => list}>
+        {props.row}
+      </WindowedList>
     </div>
   );
 }
@@ -88,16 +104,15 @@ export function Rows(props: { label: string; clearsFirst?: boolean; children: JS
 export function Row(props: RowProps): JSX.Element {
   let row!: HTMLElement;
   let front!: HTMLDivElement;
-  // The row goes at once, and comes back if the server refuses.
-  const [isClearing, setClearing] = createSignal(false);
   async function clear(): Promise<void> {
-    const { run } = props.clear;
-    setClearing(true);
-    await attempt(async () => await run());
-    setClearing(false);
+    const { id } = props;
+    const cleared = attempt(async () => await props.clear.run());
+    setClearing((all) => [...all, id]);
+    await cleared;
+    setClearing((all) => all.filter((other) => other !== id));
   }
   function clearAndMoveOn(): void {
-    const list = row.parentElement;
+    const list = row.closest<HTMLElement>("[role=group]");
     const rows = rowsIn(list);
     const at = rows.indexOf(row);
     const next = rows[at + 1] ?? rows[at - 1];
@@ -111,22 +126,15 @@ export function Row(props: RowProps): JSX.Element {
     props.link?.open();
   }
   onMount(() => {
-    props.ref?.(row);
     onSwipe(row, (direction) => {
-      // On a tablet, a swipe to the right closes the panel.
-      if (direction !== "left" && !(direction === "right" && narrow())) return undefined;
+      // A swipe to the right goes back everywhere, and so never clears anything.
+      if (direction !== "left") return undefined;
       row.dataset.swipe = direction;
       return slideOut(front, direction, () => void clear());
     });
   });
   return (
-    <article
-      ref={row}
-      class={styles.row}
-      aria-label={props.title}
-      hidden={isClearing()}
-      data-unread={props.isUnread || undefined}
-    >
+    <article ref={row} class={styles.row} aria-label={props.title} data-unread={props.isUnread || undefined}>
       <span class={styles.behind} aria-hidden="true">
         <Icon name={props.clear.icon} />
         {props.clear.label}
@@ -149,7 +157,6 @@ export function Row(props: RowProps): JSX.Element {
             onClick={clearAndMoveOn}
           />
         </span>
-        {props.footer}
       </div>
     </article>
   );
@@ -190,6 +197,7 @@ export function MessageRow(
   meetThread(channelId);
   return (
     <Row
+      id={props.message.id}
       title={whereIs(channelId()) || authorName(undefined, props.message.author)}
       face={<AuthorFace author={props.message.author} guildId={channels[channelId()]?.guild_id} size={40} />}
       messageId={props.message.id}

@@ -1,5 +1,5 @@
 // Messages that the person saved for later, with their reminders.
-import { For, type JSX, Show } from "solid-js";
+import { createMemo, type JSX, Show } from "solid-js";
 import { createResource } from "../../../ui/loading/resource.ts";
 import { loadSaved, save, unsave } from "../../../actions/messages/saved.ts";
 import { stamp } from "../../../core/time/time.ts";
@@ -12,7 +12,8 @@ import { openDialog } from "../../shell/dialogs.ts";
 import { Loading, Nothing } from "../../shell/Panel.tsx";
 import styles from "./Inbox.module.css";
 import { MessageRow, Row, Rows } from "./Row.tsx";
-import { createUndo } from "./undo.tsx";
+import { undoOffer } from "../../../i18n/undoOffer.ts";
+import { sayWithUndo } from "../../../ui/undoOffer.tsx";
 import { Avatar } from "../../../ui/Avatar.tsx";
 import { LoadError } from "../../../ui/loading/LoadError.tsx";
 
@@ -32,41 +33,33 @@ export function Saved(): JSX.Element {
   const reload = () => saved.list && loadSaved().catch(() => {});
   void reload();
   keepFresh(() => saved.list?.flatMap((entry) => entry.message ?? []), reload);
-  const { offerUndo, UndoBar } = createUndo();
-  async function remove(one: SavedMessage): Promise<void> {
-    await unsave(one.save_data.channel_id, one.save_data.message_id);
-    if (one.message) offerUndo(() => restore(one));
-  }
-  async function restore(one: SavedMessage): Promise<void> {
-    const due = dueMs(one);
-    await save({ id: one.save_data.message_id, channel_id: one.save_data.channel_id }, due && isFuture(due) ? due : null);
-  }
+  const byId = createMemo(() => new Map(saved.list?.map((one) => [one.save_data.message_id, one])));
   return (
-    <>
-      <Rows label={text.saved}>
-        <LoadError of={load}>
-          <Show when={saved.list} fallback={<Loading />}>
-            {(list) => (
-              <For each={list()} fallback={<Nothing icon="bookmark">{text.noSaved}</Nothing>}>
-                {(one) => <Entry one={one} onRemove={() => remove(one)} />}
-              </For>
-            )}
-          </Show>
-        </LoadError>
-      </Rows>
-      <UndoBar />
-    </>
+    <Rows label={text.saved} ids={[...byId().keys()]} row={(id) => <Show when={byId().get(id)}>{(one) => <Entry one={one()} />}</Show>}>
+      <LoadError of={load}>
+        <Show when={saved.list} fallback={<Loading />}>
+          {byId().size === 0 && <Nothing icon="bookmark">{text.noSaved}</Nothing>}
+        </Show>
+      </LoadError>
+    </Rows>
   );
 }
 
-function Entry(props: { one: SavedMessage; onRemove: () => Promise<void> }): JSX.Element {
+async function remove(one: SavedMessage): Promise<void> {
+  const { channel_id, message_id } = one.save_data;
+  const due = dueMs(one);
+  await unsave(channel_id, message_id);
+  if (one.message) sayWithUndo(undoOffer.removedSaved, () => save({ id: message_id, channel_id }, due && isFuture(due) ? due : null));
+}
+
+function Entry(props: { one: SavedMessage }): JSX.Element {
   const data = () => props.one.save_data;
-  const clear = { label: text.remove, icon: "close", run: () => props.onRemove() } as const;
+  const clear = { label: text.remove, icon: "close", run: () => remove(props.one) } as const;
   return (
     <Show
       when={props.one.message}
       fallback={
-        <Row title={text.saved} face={<Avatar id={data().message_id} name="" icon="bookmark" size={40} />} messageId={data().message_id} clear={clear}>
+        <Row id={data().message_id} title={text.saved} face={<Avatar id={data().message_id} name="" icon="bookmark" size={40} />} messageId={data().message_id} clear={clear}>
           {text.lost}
         </Row>
       }

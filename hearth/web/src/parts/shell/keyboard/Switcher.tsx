@@ -5,6 +5,7 @@ import {
   createMemo,
   createSignal,
   createUniqueId,
+  For,
   Index,
   type JSX,
   on,
@@ -12,7 +13,6 @@ import {
   onMount,
   Show,
 } from "solid-js";
-import { loadActiveThreads, loadArchivedThreads, loadMembersNamed } from "../../../actions/shell/switcher.ts";
 import { openDm } from "../../../actions/users/social.ts";
 import { join } from "../../../actions/voice/voice.ts";
 import { ChannelType } from "../../../core/api/types.ts";
@@ -21,8 +21,10 @@ import { common } from "../../../i18n/common.ts";
 import { shell } from "../../../i18n/shell.ts";
 import { switcher as text } from "../../../i18n/switcher.ts";
 import { channels, may } from "../../../store/guilds/channels.ts";
+import { guildList } from "../../../store/guilds/guilds.ts";
 import { isUnread, mentionsIn } from "../../../store/notifications/reads.ts";
 import { place } from "../../../store/shell/place.ts";
+import { seemsConnected } from "../../../store/users/session.ts";
 import { backCloses } from "../../../ui/back.ts";
 import { Badge } from "../../../ui/Badge.tsx";
 import offered from "../../../ui/Choices.module.css";
@@ -32,23 +34,24 @@ import { Icon } from "../../../ui/Icon.tsx";
 import { attempt } from "../../../ui/toast.tsx";
 import { channelIcon } from "../../guilds/channels/ChannelTree.tsx";
 import { guildPath } from "../../guilds/Rail.tsx";
+import markdown from "../../messages/markup/Markdown.module.css";
 import { Face } from "../../users/Face.tsx";
+import { loadSettingsIndex, type SettingsIndex } from "../settingsIndex.ts";
 import { type Command, listCommands } from "./commands.ts";
 import { type Destination, isClearMatch, isFavoritePlace, listPeople, listPlaces, parseQuery } from "./destinations.ts";
+import { listMessages } from "./messageResults.ts";
 import { channelPath, inMainWindow, openPath } from "./navigation.ts";
 import { defaultResult, hasFilter, isCommand, MESSAGES_ID, rankResults, type Result } from "./results.ts";
+import { createServerSearch } from "./serverSearch.ts";
 import styles from "./Switcher.module.css";
 
-const SEARCH_DELAY_MS = 300;
-const MIN_ARCHIVE_QUERY_LENGTH = 2;
 const MAX_QUERY_LENGTH = 1024;
-/** The API rejects longer names. */
-const MAX_NAME_LENGTH = 100;
 
 const keyOf = (result: Result | undefined) => result && (isCommand(result) ? result.id : result.prefix + result.id);
 
-/** A page or action that matches is on this device, so Enter needn't wait for the server. */
-const isLocalCommand = (result: Result | undefined) => result !== undefined && isCommand(result) && result.id !== MESSAGES_ID;
+/** Enter needn't wait for the server to open a page or run an action. A mere label could hide a person such as Mark. */
+const isLocalCommand = (result: Result | undefined) =>
+  result !== undefined && isCommand(result) && result.id !== MESSAGES_ID && !result.isLabel;
 
 export function Switcher(props: { onClose: () => void }): JSX.Element {
   const id = createUniqueId();
@@ -57,7 +60,7 @@ export function Switcher(props: { onClose: () => void }): JSX.Element {
   const [query, setQuery] = createSignal("");
   /** An index would point at another result when the server's results arrive. */
   const [selectedKey, setSelectedKey] = createSignal<string>();
-  const [search, setSearch] = createSignal<"pending" | "done" | "failed">("done");
+  const server = createServerSearch(query);
   /** Whether Enter waits for the server. The field meanwhile collects the start of the message. */
   const [opening, setOpening] = createSignal(false);
 
@@ -65,46 +68,37 @@ export function Switcher(props: { onClose: () => void }): JSX.Element {
   const hasQuery = createMemo(() => query().trim() !== "");
   const places = createMemo(listPlaces);
   const people = createMemo(() => (hasQuery() ? listPeople() : []));
-  const commands = createMemo(() => (hasQuery() ? listCommands() : []));
+  const commands = createMemo(on([hasQuery, () => guildList().length], ([isAsked]) => (isAsked ? listCommands() : [])));
+  const [index, setIndex] = createSignal<SettingsIndex>();
+  let indexLoaded: Promise<unknown> | undefined;
+  const messages = createMemo(() => {
+    const found = server.best();
+    return found && !parseQuery(query()).prefix ? listMessages(found, query(), found.query === query()) : undefined;
+  });
   // A message that arrives must not reorder the open list.
   const results = createMemo(
-    on([places, people, commands, query], () => rankResults([...places(), ...people()], commands(), query(), current)),
+    on([places, people, commands, query, index, messages], () =>
+      rankResults([...places(), ...people()], commands(), query(), current, { index: index(), messages: messages() }),
+    ),
   );
   const preselected = () => defaultResult(results(), query(), current);
   const choice = createMemo(() => results().find((result) => keyOf(result) === selectedKey()) ?? preselected());
   const selected = createMemo(() => results().findIndex((result) => result === choice()));
   /** Whether no result from the server could be a better choice. */
   const isSettled = () => {
-    const best = preselected();
-    return best && !isCommand(best) ? isClearMatch(best, query()) : hasFilter(query());
+    const first = preselected();
+    return first && !isCommand(first) ? isClearMatch(first, query()) : hasFilter(query());
   };
-
-  let timer: ReturnType<typeof setTimeout> | undefined;
-  async function searchServer(): Promise<void> {
-    clearTimeout(timer);
-    const asked = query();
-    const { prefix, name } = parseQuery(asked);
-    if (name.length > MAX_NAME_LENGTH || hasFilter(asked)) return void setSearch("done");
-    const loadThreads = async () => {
-      await loadActiveThreads();
-      if (name.length >= MIN_ARCHIVE_QUERY_LENGTH && !isSettled()) await loadArchivedThreads(name);
-    };
-    const loads: Promise<void>[] = [];
-    if (name && (!prefix || prefix === "@")) loads.push(loadMembersNamed(name));
-    if (name && (!prefix || prefix === "#")) loads.push(loadThreads());
-    const outcomes = await Promise.allSettled(loads);
-    if (asked === query()) setSearch(outcomes.some(({ status }) => status === "rejected") ? "failed" : "done");
-  }
 
   function onInput(): void {
     if (opening()) return;
+    // Without the index, the pages are still found by name.
+    indexLoaded ??= loadSettingsIndex().then(setIndex, () => undefined);
     batch(() => {
       setQuery(field.value.slice(0, MAX_QUERY_LENGTH));
       setSelectedKey(undefined);
-      setSearch("pending");
+      server.schedule();
     });
-    clearTimeout(timer);
-    timer = setTimeout(() => void searchServer(), SEARCH_DELAY_MS);
   }
 
   async function open(destination: Result | undefined): Promise<void> {
@@ -130,7 +124,7 @@ export function Switcher(props: { onClose: () => void }): JSX.Element {
     const typed = field.value;
     setOpening(true);
     field.value = "";
-    if (!destination) await searchServer();
+    if (!destination) await Promise.all([server.flush(), indexLoaded]);
     await attempt(() => open(destination ?? preselected()));
     setOpening(false);
     field.value = `${typed} ${field.value}`.trim();
@@ -141,7 +135,10 @@ export function Switcher(props: { onClose: () => void }): JSX.Element {
     if (step) setSelectedKey(keyOf(results().at((selected() + step) % results().length)));
     else if (event.key === "Escape") props.onClose();
     else if (event.key !== "Enter") return;
-    else void submit(selectedKey() || search() !== "pending" || isSettled() || isLocalCommand(choice()) ? choice() : undefined);
+    else
+      void submit(
+        selectedKey() || server.phase() !== "pending" || isSettled() || isLocalCommand(choice()) ? choice() : undefined,
+      );
     event.preventDefault();
   }
 
@@ -155,13 +152,10 @@ export function Switcher(props: { onClose: () => void }): JSX.Element {
     field.focus();
     onCleanup(() => opener instanceof HTMLElement && opener.focus({ preventScroll: true }));
   });
-  onCleanup(() => {
-    clearTimeout(timer);
-    dialog.close();
-  });
+  onCleanup(() => dialog.close());
   backCloses(() => true, props.onClose);
   createEffect(
-    on(selected, (index) => document.getElementById(`${id}-${index}`)?.scrollIntoView({ block: "nearest" }), { defer: true }),
+    on(selected, (row) => document.getElementById(`${id}-${row}`)?.scrollIntoView({ block: "nearest" }), { defer: true }),
   );
   return (
     <dialog
@@ -198,11 +192,11 @@ export function Switcher(props: { onClose: () => void }): JSX.Element {
       </label>
       <div role="listbox" id={id} aria-label={text.places} class={styles.list}>
         <Index each={results()}>
-          {(result, index) => (
+          {(result, row) => (
             <div
               role="option"
-              id={`${id}-${index}`}
-              aria-selected={index === selected()}
+              id={`${id}-${row}`}
+              aria-selected={row === selected()}
               class={offered.choice}
               data-messages={result().id === MESSAGES_ID || undefined}
               onPointerMove={() => setSelectedKey(keyOf(result()))}
@@ -216,7 +210,7 @@ export function Switcher(props: { onClose: () => void }): JSX.Element {
         </Index>
       </div>
       <p class={styles.status} role="status">
-        {search() === "failed" && text.failed}
+        {server.phase() === "failed" && (seemsConnected() ? text.failed : text.offline)}
       </p>
       <p class={`${styles.hint} soft small`}>{text.hint({ filter: filterPrefix("from") })}</p>
     </dialog>
@@ -229,6 +223,11 @@ function CommandRow(props: Command): JSX.Element {
       <Icon name={props.icon} size={20} />
       <bdi class="cut">{props.name}</bdi>
       <span class="cut grow soft small">{props.note}</span>
+      <Show when={props.excerpt}>
+        <p class={`cut ${styles.excerpt}`} dir="auto">
+          <For each={props.excerpt}>{([piece, isMatch]) => (isMatch ? <mark class={markdown.hit}>{piece}</mark> : piece)}</For>
+        </p>
+      </Show>
     </>
   );
 }

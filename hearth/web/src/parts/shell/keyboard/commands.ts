@@ -1,11 +1,15 @@
 // The pages and actions that the search box offers. They come from the shortcuts, menus and settings that declare them.
-import type { Guild } from "../../../core/api/types.ts";
+import type { Guild, Id } from "../../../core/api/types.ts";
 import type { GlobalCommand } from "../../../core/shell/keys.ts";
+import { consoleFrame } from "../../../i18n/console.ts";
 import { keys } from "../../../i18n/keys.ts";
+import { later } from "../../../i18n/later.ts";
 import { settings } from "../../../i18n/settings.ts";
 import { shell } from "../../../i18n/shell.ts";
 import { place } from "../../../store/shell/place.ts";
+import { channels, mayIn, signedName } from "../../../store/guilds/channels.ts";
 import { guildList, guilds } from "../../../store/guilds/guilds.ts";
+import { channelsWithNews } from "../../../store/notifications/unreadList.ts";
 import { session } from "../../../store/users/session.ts";
 import type { IconName } from "../../../ui/Icon.tsx";
 import type { MenuItem } from "../../../ui/Menu.tsx";
@@ -13,11 +17,14 @@ import { touch } from "../../../ui/media.ts";
 import { navigate } from "../../../ui/router.ts";
 import { inviteItems, settingsItems } from "../../guilds/guildItems.ts";
 import { managingItems, personalItems } from "../../guilds/GuildMenu.tsx";
-import { customStatusItem } from "../../users/SelfBar.tsx";
+import { markAsRead } from "../../notifications/reading.ts";
+import { askToLogOut } from "../../users/askToLogOut.ts";
+import { accountItems, customStatusItem, statusItems } from "../../users/SelfBar.tsx";
 import { openDialog } from "../dialogs.ts";
+import { headerCommands } from "../headerCommands.ts";
 import { settingsSections } from "../settingsPages.ts";
 import { keysFor } from "./keyWords.ts";
-import { openPath } from "./navigation.ts";
+import { inMainWindow, openPath } from "./navigation.ts";
 import { isAvailable, runShortcut } from "./shortcuts.ts";
 
 export interface Command {
@@ -30,6 +37,14 @@ export interface Command {
   icon: IconName;
   /** Whether it acts without a further step, so that the user must select it. */
   isImmediate?: boolean;
+  /** Whether it matches the query too loosely to be preselected. */
+  isVague?: boolean;
+  /** Whether it was found by a text on its page. */
+  isLabel?: boolean;
+  /** The page of the settings index that it opens. */
+  page?: string;
+  /** A message's text in pieces, for a second line. */
+  excerpt?: [piece: string, isMatch: boolean][];
   run: () => void;
 }
 
@@ -63,6 +78,8 @@ const SHORTCUTS: Record<GlobalCommand, Pick<Command, "icon" | "isImmediate"> | n
   regionBack: null,
 };
 
+const OTHERWISE_OFFERED = new Set<IconName>(["at", "pin", "people", "phone", "hash", "user"]);
+
 function shortcutCommands(): Command[] {
   return (Object.keys(SHORTCUTS) as GlobalCommand[]).flatMap((id) => {
     const offer = SHORTCUTS[id];
@@ -73,13 +90,18 @@ function shortcutCommands(): Command[] {
 }
 
 function ofMenuItem({ text, icon = "bolt", run }: MenuItem, note = ""): Command {
-  return { id: `menu ${text}`, name: text, aliases: [], note, icon, run: () => run?.(new MouseEvent("click")) };
+  return { id: `menu ${text} ${note}`, name: text, aliases: [], note, icon, run: () => run?.(new MouseEvent("click")) };
+}
+
+/** `inviteItems` reads all channels, which is too slow to repeat for each community. */
+function lazyInviteItems(guildId: Id): MenuItem[] {
+  if (!mayIn(guildId, "CREATE_INSTANT_INVITE")) return [];
+  return [{ text: shell.channels.invite, icon: "mail", run: (event) => inviteItems(guildId)[0]?.run?.(event) }];
 }
 
 function communityCommands(guild: Guild): Command[] {
-  return [...inviteItems(guild.id), ...personalItems(guild), ...managingItems(guild.id)].map((item) =>
-    ofMenuItem(item, guild.name),
-  );
+  const invites = guild.id === place().guild ? inviteItems(guild.id) : lazyInviteItems(guild.id);
+  return [...invites, ...personalItems(guild), ...managingItems(guild.id)].map((item) => ofMenuItem(item, guild.name));
 }
 
 function generalItems(): MenuItem[] {
@@ -88,20 +110,55 @@ function generalItems(): MenuItem[] {
     { text: shell.discover, icon: "compass", run: () => openPath("/discover") },
     { text: shell.direct.add, icon: "plus", run: () => openDialog({ kind: "dm" }) },
     { text: shell.rail.add, icon: "plus", run: () => openDialog({ kind: "add" }) },
-    customStatusItem(),
-    ...(session.me?.operator ? [{ text: shell.console, icon: "shield" as const, run: () => navigate("/console") }] : []),
+    ...accountItems().filter(({ text, hidden }) => !hidden && text !== shell.settings),
+    { text: settings.logOut, icon: "logout", run: askToLogOut },
   ];
+}
+
+function markAllCommand(): Command {
+  const item: MenuItem = { text: later.inbox.readAll, icon: "checkAll", run: () => markAsRead(channelsWithNews()) };
+  return { ...ofMenuItem(item), isImmediate: true };
+}
+
+function statusCommands(): Command[] {
+  return statusItems().map((item) => ({ ...ofMenuItem(item), isImmediate: item.text !== customStatusItem().text }));
+}
+
+/** Return the header's commands, except those that a shortcut offers, and those that need their button. */
+function conversationCommands(): Command[] {
+  const channel = inMainWindow() ? channels[place().channel ?? ""] : undefined;
+  if (!channel) return [];
+  return headerCommands(channel)
+    .filter(({ icon }) => !OTHERWISE_OFFERED.has(icon))
+    .map(({ text, icon, run }) => ({
+      ...ofMenuItem({ text, icon, run: () => run(document.body) }, signedName(channel)),
+      isImmediate: icon === "camera",
+    }));
+}
+
+function consoleCommands(): Command[] {
+  if (!session.me?.operator) return [];
+  return Object.entries(consoleFrame.names).map(([tab, name]) => ({
+    id: `/console/${tab}`,
+    name,
+    aliases: [],
+    note: shell.console,
+    icon: "shield",
+    page: `console/${tab}`,
+    run: () => navigate(`/console/${tab}`),
+  }));
 }
 
 /** Return the pages of a community's settings, or without one, of the user's. A tab is also found by its page's name. */
 function settingsCommands(guild?: Guild): Command[] {
   if (guild && !settingsItems(guild.id).length) return [];
-  return settingsSections(guild?.id).map(({ name, icon, path, page }) => ({
+  return settingsSections(guild?.id).map(({ name, icon, tab, path, page }) => ({
     id: path,
     name,
     aliases: page ? [page] : [],
     note: guild ? `${settings.title} · ${guild.name}` : settings.title,
     icon,
+    page: `${guild ? "guild" : "user"}/${tab}`,
     run: () => navigate(path),
   }));
 }
@@ -112,8 +169,12 @@ export function listCommands(): Command[] {
   return [
     ...shortcutCommands(),
     ...generalItems().map((item) => ofMenuItem(item)),
+    markAllCommand(),
+    ...statusCommands(),
+    ...conversationCommands(),
     ...settingsCommands(),
     ...(guild ? [...communityCommands(guild), ...settingsCommands(guild)] : []),
-    ...guildList().flatMap((other) => (other.id === guild?.id ? [] : settingsCommands(other))),
+    ...guildList().flatMap((other) => (other.id === guild?.id ? [] : [...communityCommands(other), ...settingsCommands(other)])),
+    ...consoleCommands(),
   ];
 }

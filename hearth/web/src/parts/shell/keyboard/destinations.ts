@@ -1,4 +1,6 @@
 // The places and people that the search box offers, and their ranking.
+import { untrack } from "solid-js";
+import { unwrap } from "solid-js/store";
 import { compare } from "../../../core/api/snowflake.ts";
 import { type Channel, ChannelType, type Id, RelationshipType } from "../../../core/api/types.ts";
 import { fit } from "../../../core/text/fit.ts";
@@ -33,20 +35,32 @@ const MAX_FAVORITE_RESULTS = 8;
 /** The `fit` of a query that starts a word of the name. */
 export const WORD_MATCH = 3;
 
+const collator = new Intl.Collator();
 const joinNote = (...parts: (string | false | null | undefined)[]) => [...new Set(parts)].filter(Boolean).join(" · ");
 const accountNames = (id: Id) => [users[id]?.username ?? "", userName(users[id])];
 
-function ofUser(id: Id, channel?: Channel): Destination {
-  const name = nameIn(undefined, id);
-  const nicknames = new Set(Object.values(members).flatMap((list) => list[id]?.nick ?? []));
-  nicknames.delete(name);
-  const note = joinNote(`@${users[id]?.username ?? name}`, ...nicknames);
-  return { id, prefix: "@", name, aliases: [...accountNames(id), ...nicknames], note, channel };
+type Nicknames = Map<Id, string[]>;
+
+/** Return each user's nicknames in all communities. Subscribing to every member would take longer than the search. */
+function listNicknames(): Nicknames {
+  const nicknames: Nicknames = new Map();
+  for (const list of Object.values(unwrap(members))) {
+    for (const [id, { nick }] of Object.entries(list)) if (nick) nicknames.set(id, [...(nicknames.get(id) ?? []), nick]);
+  }
+  return nicknames;
 }
 
-function ofChannel(channel: Channel): Destination {
+function ofUser(id: Id, known: Nicknames, channel?: Channel): Destination {
+  const name = nameIn(undefined, id);
+  const nicknames = new Set(known.get(id));
+  nicknames.delete(name);
+  const note = joinNote(`@${users[id]?.username ?? name}`, ...nicknames);
+  return { id, prefix: "@", name, aliases: [...accountNames(id), ...nicknames].filter((alias) => alias !== name), note, channel };
+}
+
+function ofChannel(channel: Channel, nicknames: Nicknames): Destination {
   const { id, type, recipient_ids: recipients = [] } = channel;
-  if (type === ChannelType.DM && recipients[0]) return ofUser(recipients[0], channel);
+  if (type === ChannelType.DM && recipients[0]) return ofUser(recipients[0], nicknames, channel);
   const name = channelName(channel);
   if (!channel.guild_id) {
     const note = joinNote(text.group, channel.name && recipients.map((userId) => nameIn(undefined, userId)).join(", "));
@@ -73,7 +87,9 @@ export function listPlaces(): Destination[] {
     aliases: [],
     note: text.community,
   }));
-  const all = [...conversations.map(ofChannel), ...communities].toSorted((a, b) => compare(a.id, b.id));
+  const nicknames = listNicknames();
+  const places = conversations.map((channel) => ofChannel(channel, nicknames));
+  const all = [...places, ...communities].toSorted((a, b) => compare(a.id, b.id));
   const counts = new Map<string, number>();
   for (const destination of all) {
     const label = `${destination.name}\n${destination.note}`;
@@ -93,7 +109,9 @@ export function listPeople(): Destination[] {
     ...conversations.flatMap((channel) => channel.recipient_ids ?? []),
   ]);
   for (const channel of conversations) if (channel.type === ChannelType.DM) ids.delete(channel.recipient_ids?.[0] ?? "");
-  return [...ids].filter((id) => id !== myId() && users[id] && !isDeleted(users[id]) && !isBlocked(id)).map((id) => ofUser(id));
+  const nicknames = listNicknames();
+  const isListed = (id: Id) => id !== myId() && users[id] && !isDeleted(users[id]) && !isBlocked(id);
+  return untrack(() => [...ids].filter(isListed).map((id) => ofUser(id, nicknames)));
 }
 
 /** Split a query into its prefix, which may be empty, and the name. Input methods type full-width prefixes. */
@@ -145,7 +163,7 @@ export function rankDestinations(all: Destination[], query: string, current: Cha
       const match = score(destination, query);
       return match ? { destination, match: match - penalty(destination), priority: priority(destination, current) } : [];
     })
-    .toSorted((a, b) => b.match - a.match || b.priority - a.priority || a.destination.name.localeCompare(b.destination.name))
+    .toSorted((a, b) => b.match - a.match || b.priority - a.priority || collator.compare(a.destination.name, b.destination.name))
     .map(({ destination }) => destination);
   if (query.trim()) return ranked.slice(0, MAX_RESULTS);
   const others = ranked.filter((destination) => !isFavoritePlace(destination));

@@ -1,6 +1,6 @@
 // Runs the keyboard shortcuts, on every screen.
 import { onCleanup } from "solid-js";
-import { read, readGuild } from "../../../actions/messages/messages.ts";
+import { markChannelAsRead, markGuildAsRead } from "../../notifications/reading.ts";
 import { call, decline, setDeafened, setMuted } from "../../../actions/voice/voice.ts";
 import { ChannelType } from "../../../core/api/types.ts";
 import { parsePlace } from "../../../core/guilds/channels/route.ts";
@@ -67,7 +67,7 @@ function togglePanel(name: ReturnType<typeof panel>): void {
 }
 
 function markRead(): void {
-  read(activeChannelId());
+  markChannelAsRead(activeChannelId());
   void timelines.get(activeChannelId())?.jumpToPresent();
   if (!touch() && !printableTalkKeys().length) focusComposer();
 }
@@ -131,7 +131,7 @@ const GLOBAL_HANDLERS: Record<GlobalCommand, Handler> = {
   read: markRead,
   readAll() {
     const guildId = openChannel()?.guild_id;
-    return guildId ? void attempt(() => readGuild(guildId)) : markRead();
+    return guildId ? markGuildAsRead(guildId) : markRead();
   },
   mute() {
     if (claimToggle("mute", "shortcut")) setMuted(!(muted() || deafened()));

@@ -8,8 +8,8 @@ import { welcoming } from "../../../i18n/welcoming.ts";
 import { offerableRoles } from "../../../parts/moderation/members/rights.ts";
 import { Several } from "../../../parts/community/welcome/pieces.tsx";
 import { RolesDialog } from "../../../parts/community/welcome/RolesDialog.tsx";
-import { roles } from "../../../store/guilds/guilds.ts";
 import { Switch, TextField } from "../../../ui/Field.tsx";
+import { roleName } from "../../../parts/messages/markup/plainText.ts";
 import settings from "../../settings/Settings.module.css";
 import { Add, channelChoices, Editor, EmojiButton, nameOfChannel, Tools } from "./Editor.tsx";
 import styles from "./Editors.module.css";
@@ -81,7 +81,7 @@ function Answer(props: { guildId: Id; prompt: Prompt; option: Option; index: num
         <Tools list={props.prompt.options} index={props.index} name={name()} keep={1} />
       </div>
       <div class={styles.pair}>
-        <Several label={text.roles} error={props.error} chosen={option.role_ids} offered={offerableRoles(props.guildId).map((one) => [one.id, one.name])} nameOf={(id) => roles[props.guildId]?.[id]?.name ?? id} onChange={(ids) => (option.role_ids = ids)} />
+        <Several label={text.roles} error={props.error} chosen={option.role_ids} offered={offerableRoles(props.guildId).map((one) => [one.id, one.name])} nameOf={(id) => roleName(id, props.guildId)} onChange={(ids) => (option.role_ids = ids)} />
         <Several label={text.channels} chosen={option.channel_ids} offered={channelChoices(props.guildId)} nameOf={nameOfChannel} onChange={(ids) => (option.channel_ids = ids)} />
       </div>
     </div>

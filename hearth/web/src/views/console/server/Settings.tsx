@@ -1,8 +1,9 @@
 // The general settings of the server. /console/settings/files opens at the limits for files.
 import { For, type JSX, onMount, Show } from "solid-js";
+import { GIF_KEY_PAGES } from "../../../core/messages/gifs/keyPages.ts";
 import { consoleFrame } from "../../../i18n/console.ts";
 import { consoleSettings as text } from "../../../i18n/consoleSettings.ts";
-import { Loaded, Page } from "../pieces.tsx";
+import { Buttons, Loaded, Page } from "../pieces.tsx";
 import type { Name } from "./fields.ts";
 import { createSettings, SettingsForm } from "./SettingsForm.tsx";
 import { narrow } from "../../../ui/media.ts";
@@ -17,6 +18,20 @@ const PARTS: [keyof typeof text.parts, Name[]][] = [
   ["previews", ["previews.enabled", "previews.refused_domains"]],
   ["gifs", ["gifs.provider", "gifs.rating", "gifs.client_key", "gifs.api_key"]],
 ];
+
+function GifKeyLinks(): JSX.Element {
+  return (
+    <Buttons>
+      <For each={Object.entries(GIF_KEY_PAGES)}>
+        {([provider, url]) => (
+          <a href={url} target="_blank" rel="noreferrer">
+            {text.getGifKey({ provider })}
+          </a>
+        )}
+      </For>
+    </Buttons>
+  );
+}
 
 export default function Settings(props: { rest: string[] }): JSX.Element {
   const settings = createSettings();
@@ -34,8 +49,10 @@ export default function Settings(props: { rest: string[] }): JSX.Element {
         {() => (
           <For each={PARTS}>
             {([part, names]) => (
-              <div ref={(element) => reach(part, element)} hidden={narrow() && part !== props.rest[0]}>
-                <SettingsForm settings={settings} title={text.parts[part]} intro={part === "gifs" && proxiesGifs() ? text.gifProxy : undefined} names={names} />
+              <div ref={(element) => reach(part, element)} hidden={narrow() && part !== props.rest[0]} data-path={`/console/settings/${part}`}>
+                <SettingsForm settings={settings} title={text.parts[part]} intro={part === "gifs" && proxiesGifs() ? text.gifProxy : undefined} names={names}>
+                  {part === "gifs" && <GifKeyLinks />}
+                </SettingsForm>
               </div>
             )}
           </For>

@@ -8,6 +8,7 @@ import message from "../../../parts/messages/Message.module.css";
 import { Face } from "../../../parts/users/Face.tsx";
 import { nameIn } from "../../../store/guilds/guilds.ts";
 import { myId } from "../../../store/users/session.ts";
+import swatches from "../../../ui/fields/Swatches.module.css";
 import { Icon } from "../../../ui/Icon.tsx";
 import styles from "./RoleColorField.module.css";
 
@@ -35,10 +36,10 @@ export function RoleColorField(props: Props): JSX.Element {
   const hex = () => hexColor(props.color || null);
   const isCustom = () => SWATCHES.every(([, color]) => color !== props.color);
   return (
-    <fieldset class={styles.field} disabled={props.disabled}>
+    <fieldset class={swatches.field} disabled={props.disabled}>
       <legend>{community.roles.coloured}</legend>
       <p class="soft small">{community.roles.colouredHint}</p>
-      <div class={styles.swatches}>
+      <div class={swatches.swatches}>
         <For each={SWATCHES}>
           {([name, color]) => (
             <label style={{ background: hexColor(color || null) }} data-tip={text.colors[name]}>

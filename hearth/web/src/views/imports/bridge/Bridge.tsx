@@ -1,5 +1,5 @@
 // The page on which an owner runs a move from Discord: arrivals, channels, and the end.
-import { createComputed, For, type JSX, onCleanup, Show } from "solid-js";
+import { createComputed, type JSX, onCleanup, Show } from "solid-js";
 import { createStore, reconcile } from "solid-js/store";
 import { getBridge } from "../../../actions/imports/bridge.ts";
 import type { BridgeChannelObject, BridgeObject } from "../../../core/api/schema.ts";
@@ -13,6 +13,7 @@ import { guilds } from "../../../store/guilds/guilds.ts";
 import { myId } from "../../../store/users/session.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { navigate } from "../../../ui/router.ts";
+import { GradualFor } from "../../../ui/Gradual.tsx";
 import { Buttons, createLoad, Loaded } from "../../console/pieces.tsx";
 import page from "../../settings/Settings.module.css";
 import { Bar, Losses, Note, Problem } from "../pieces.tsx";
@@ -121,7 +122,9 @@ function Channels(props: { guildId: Id; bridge: BridgeObject; canEdit: boolean; 
         )}
       </Show>
       <ul>
-        <For each={rows}>{(row) => <ChannelRow channel={row} canEdit={props.canEdit} onChange={props.onChange} />}</For>
+        <GradualFor each={rows}>
+          {(row) => <ChannelRow channel={row} canEdit={props.canEdit} onChange={props.onChange} />}
+        </GradualFor>
       </ul>
     </section>
   );

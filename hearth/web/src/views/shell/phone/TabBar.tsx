@@ -1,5 +1,6 @@
 // A phone's bottom tabs.
 import { batch, createMemo, type JSX, Show } from "solid-js";
+import { home } from "../../../i18n/home.ts";
 import { shell } from "../../../i18n/shell.ts";
 import { tabs as text } from "../../../i18n/tabs.ts";
 import { isAtHome, parentTab } from "../../../parts/shell/pages.ts";
@@ -35,11 +36,11 @@ export default function TabBar(): JSX.Element {
   const badges = createMemo(() => guildList().map((guild) => guildBadge(guild.id)));
   return (
     <nav class={styles.bar} aria-label={text.label}>
-      <Tab name="communities" label={shell.rail.label} isUnread={badges().some((badge) => badge.unread)}>
+      <Tab name="dms" label={home.title} count={dmCount()}>
         <Icon name="home" size={24} />
       </Tab>
-      <Tab name="dms" label={text.dms} count={dmCount()}>
-        <Icon name="chat" size={24} />
+      <Tab name="communities" label={shell.rail.label} isUnread={badges().some((badge) => badge.unread)}>
+        <Icon name="people" size={24} />
       </Tab>
       <Tab name="inbox" label={shell.header.inbox} count={inboxCount()}>
         <Icon name="at" size={24} />

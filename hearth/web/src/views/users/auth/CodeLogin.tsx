@@ -22,6 +22,9 @@ import styles from "./Entry.module.css";
 
 const text = loginCode.page;
 
+/** The letters and digits of a short code. */
+const CODE_LENGTH = 8;
+
 export default function CodeLogin(props: { code: string }): JSX.Element {
   const [code, setCode] = createSignal("");
   const [username, setUsername] = createSignal("");
@@ -34,6 +37,10 @@ export default function CodeLogin(props: { code: string }): JSX.Element {
     if (username()) setClaim(await claimLoginCode(code(), username()));
     else setUsername(await checkLoginCode(code()));
   });
+  const typeCode = (typed: string) => {
+    setCode(typed);
+    if (typed.replaceAll(/[\s-]/g, "").length === CODE_LENGTH && !busy()) void send();
+  };
   // A scanned code leaves the address bar and the history at once.
   createEffect(() => {
     const scanned = props.code;
@@ -120,7 +127,7 @@ export default function CodeLogin(props: { code: string }): JSX.Element {
       </Match>
       <Match when={true}>
         <Card title={entry.log.withCode} intro={text.intro} onSubmit={() => void send()}>
-          <CodeField label={text.code} error={failure() || error()} value={code()} onInput={setCode} />
+          <CodeField label={text.code} error={failure() || error()} value={code()} onInput={typeCode} />
           <Button type="submit" kind="primary" wide busy={busy()} disabled={!code().trim()}>
             {entry.second.action}
           </Button>
