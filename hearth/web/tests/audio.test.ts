@@ -7,9 +7,9 @@ import { installWebKit } from "./support/webkit.ts";
 /** Every file that creates a player or a context, and what starts it in WebKit. */
 const PLAYERS = {
   unlockedByAnEarlierGesture: ["effects.ts", "clip.ts"],
-  keepPlaying: ["output.ts", "hearing.ts", "microphone.ts", "recorder.ts", "transport.ts", "Tile.tsx"],
+  keepPlaying: ["output.ts", "hearing.ts", "microphone.ts", "recorder.ts", "transport.ts", "Tile.tsx", "guardedInput.ts"],
   itsOwnPlayButton: ["VoiceMessage.tsx", "Player.tsx", "EmbedMedia.tsx"],
-  nothingAudible: ["suppressor.ts", "LoopingVideo.tsx", "Preview.tsx"],
+  nothingAudible: ["microphoneContext.ts", "LoopingVideo.tsx", "Preview.tsx"],
 };
 
 afterEach(() => void vi.useRealTimers().unstubAllGlobals());

@@ -3,6 +3,8 @@
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { join, leave, retry, setMuted } from "../src/actions/voice/voice.ts";
 import { wishes } from "../src/actions/voice/voiceTalk.ts";
+import { changeBlur, flipCamera, setCameraOn } from "../src/actions/voice/voiceVideo.ts";
+import { question } from "../src/parts/shell/dialogs.ts";
 import { printableTalkKeys } from "../src/parts/shell/keyboard/focus.ts";
 import { startVideoCall } from "../src/parts/voice/showCall.ts";
 import "../src/parts/voice/notices.ts";
@@ -10,11 +12,11 @@ import { began, connectionIs } from "../src/store/users/session.ts";
 import { restriction } from "../src/store/voice/restriction.ts";
 import { callStatus, expectsAudio } from "../src/store/voice/status.ts";
 import { own, ownIs } from "../src/store/voice/voice.ts";
-import { setPriorityKey, setSounds } from "../src/store/voice/voiceDevice.ts";
-import { watched, watchUser } from "../src/store/voice/voiceRoom.ts";
+import { camera, setBlur, setCamera, setPriorityKey, setSounds } from "../src/store/voice/voiceDevice.ts";
+import { notice, watched, watchUser } from "../src/store/voice/voiceRoom.ts";
 import { navigate, path } from "../src/ui/router.ts";
 import type { EncryptionStatus } from "../src/voice/dave/protocol.ts";
-import { NO_ANSWER, NO_ROUTE } from "../src/voice/failures.ts";
+import { MICROPHONE_SUSPENDED, NO_ANSWER, NO_ROUTE } from "../src/voice/failures.ts";
 import { type Failure, Machine } from "../src/voice/machine.ts";
 import type { TalkListener } from "../src/voice/talk.ts";
 import {
@@ -35,18 +37,21 @@ import {
   VOICE,
 } from "./support/session.ts";
 
-const { command, openCamera, listeners } = vi.hoisted(() => ({
+const { command, openCamera, show, listeners } = vi.hoisted(() => ({
   command: vi.fn(),
   openCamera: vi.fn(),
+  show: vi.fn(),
   listeners: [] as TalkListener[],
 }));
 vi.mock("../src/actions/users/session.ts", () => ({ command, connection: null }));
 vi.mock("../src/actions/voice/remotes/receiver.ts", () => ({}));
-vi.mock("../src/voice/devices.ts", () => ({ openCamera }));
+const alerts = vi.hoisted(() => ({ show: vi.fn(), close: vi.fn() }));
+vi.mock("../src/parts/notifications/alerts.ts", () => alerts);
+vi.mock("../src/voice/devices.ts", () => ({ openCamera, openOppositeCamera: () => openCamera("back") as unknown }));
 vi.mock("../src/voice/talk.ts", () => ({
   Talk: function (...parameters: TalkListener[]) {
     listeners.push(parameters[4] as TalkListener);
-    return { stop() {}, wish() {}, fit() {}, setListed() {}, show() {} };
+    return { stop() {}, wish() {}, fit() {}, setListed() {}, show };
   },
 }));
 
@@ -214,6 +219,23 @@ test.each([
   expect(requests()).toMatchObject([{ rejoin_session_id: "here" }, { rejoin_session_id: undefined }]);
 });
 
+test("a refused voice room ends no call", () => {
+  receive("CHANNEL_CREATE", channel(NEW, { type: 2, guild_id: GUILD, creates_rooms: true }));
+  const refuse = () => {
+    join(storedChannel(NEW));
+    command.mockClear();
+    receive("VOICE_JOIN_REFUSED", { channel_id: NEW, reason: "rate" });
+    vi.advanceTimersByTime(60_000);
+  };
+  refuse();
+  expect(own).toMatchObject({ phase: "connected", channelId: VOICE, rejoinSessionId: "here" });
+  expect(command).not.toHaveBeenCalled();
+  expect(notice()).toContain("too quickly");
+  leave();
+  refuse();
+  expect(own.failure?.way).toContain("too quickly");
+});
+
 test("a watched screen returns after a long outage", async () => {
   talk.streams(bob.id, [{ type: "screen", ssrc: 1, active: true }]);
   watchUser(bob.id);
@@ -366,6 +388,90 @@ test.each([GROUP, VOICE])("a video call rings, and its camera never starts in a 
   expect(fetch).toHaveBeenCalledWith(expect.stringContaining(`${GROUP}/call/ring`), expect.anything());
   expect([own.camera !== null, stop.mock.calls.length]).toEqual(channelId === GROUP ? [true, 0] : [false, 1]);
 });
+
+/** Let cameras open. Only those in the returned set blur. */
+function plugCameras(): Set<string> {
+  const blurring = new Set(["front"]);
+  openCamera.mockImplementation((id: string) => {
+    const deviceId = id || "front";
+    const track = Object.assign(new EventTarget(), {
+      getSettings: () => ({ deviceId, backgroundBlur: blurring.has(deviceId) }),
+      stop: () => (media.active = false),
+    });
+    const media = Object.assign(new EventTarget(), { active: true, getTracks: () => [track], getVideoTracks: () => [track] });
+    return Promise.resolve(media);
+  });
+  setBlur(true);
+  onTestFinished(() => {
+    setBlur(false);
+    setCamera("");
+  });
+  return blurring;
+}
+
+const UNBLURRED_STARTS: Record<string, (blurring: Set<string>) => unknown> = {
+  "turned on": async (blurring) => {
+    await setCameraOn(false);
+    blurring.clear();
+    await setCameraOn(true);
+  },
+  flipped: flipCamera,
+  chosen: () => setCamera("back"),
+  "changed by the system": (blurring) => {
+    blurring.clear();
+    own.camera?.getVideoTracks()[0]?.dispatchEvent(new Event("configurationchange"));
+  },
+  "deaf to the setting": (blurring) => {
+    setBlur(false);
+    blurring.clear();
+    return changeBlur(true);
+  },
+};
+
+test.each(Object.entries(UNBLURRED_STARTS))("a camera without blur is sent only with consent: %s", async (_, start) => {
+  const blurring = plugCameras();
+  await setCameraOn(true);
+  expect([own.camera?.active, question()]).toEqual([true, null]);
+  show.mockClear();
+  await start(blurring);
+  await vi.dynamicImportSettled();
+  expect(own.camera).toBeNull();
+  expect(show.mock.calls.filter(([, media]) => media)).toEqual([]);
+  expect(await openCamera.mock.results.at(-1)?.value).toMatchObject({ active: false });
+  await question()?.run();
+  expect(show).toHaveBeenLastCalledWith("camera", own.camera);
+  expect(own.camera?.getVideoTracks()[0]?.getSettings().backgroundBlur).toBe(false);
+});
+
+test("consent to a camera without blur covers neither another camera nor the next call", async () => {
+  plugCameras().clear();
+  await setCameraOn(true);
+  await question()?.run();
+  await flipCamera();
+  expect([own.camera, camera()]).toEqual([null, ""]);
+  leave();
+  expect(question()).toBeNull();
+  join(storedChannel(VOICE));
+  await setCameraOn(true);
+  expect([own.camera, question()?.title]).toEqual([null, "Turn on camera without blur?"]);
+});
+
+test.each([false, true])(
+  "a microphone lost in the background has a notification until it returns (muted: %s)",
+  async (isMuted) => {
+    setMuted(isMuted);
+    for (const [failure, effect] of [
+      [MICROPHONE_SUSPENDED, alerts.show],
+      [null, alerts.close],
+    ] as const) {
+      effect.mockClear();
+      talk.microphone(failure);
+      await vi.dynamicImportSettled();
+      expect(effect).toHaveBeenCalledTimes(Number(!isMuted));
+    }
+    expect(own.selfMute).toBe(isMuted);
+  },
+);
 
 test("a call whose code fails to load says so, and can be retried", async () => {
   leave();

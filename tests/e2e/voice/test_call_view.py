@@ -252,7 +252,7 @@ async def test_volume_quality_and_reloads_on_a_phone(
     await page.get_by_role("button", name="Channels and communities").click()
     await expect(page.get_by_role("navigation", name="Channels")).to_be_visible()
     bar = page.get_by_role("region", name="Voice connected")
-    assert await bar.evaluate("bar => bar.parentElement.offsetHeight") < 50
+    assert await bar.evaluate("bar => bar.offsetHeight") < 50
     await bar.get_by_role("link").click()
 
     # A moderator's disconnect outlasts a reload.

@@ -60,6 +60,7 @@ NOT_PRESSED = {
     "Copy privacy code": "only copies text",
     "Voice settings": "only opens the settings",
     "Stream volume|Resolution.*|Frame rate.*": "test_call_view.py",
+    "Audio source.*": "streamAudio.test.ts",
     "Soundboard": "plays files, outside the call's media",
     "Enable audio": "appears only under an autoplay policy",
     r".*\. (Focus|Show grid)|Fake Audio .*": "one tile or device stands for all",

@@ -6,7 +6,7 @@ import asyncio
 import re
 from collections.abc import Callable
 
-from playwright.async_api import Browser, expect
+from playwright.async_api import Browser, Route, expect
 
 from tests.support.e2e.accessibility import Inspector
 from tests.support.e2e.browser import TIMEOUT_MS
@@ -17,9 +17,11 @@ from tests.support.harness import POLL_INTERVAL_S, Server
 LOUD = """() => {
   try {
     localStorage.setItem('hearth.voice.threshold', '-80');
-    localStorage['hearth.voice.noise'] ??= '"none"';
+    const key = 'hearth.voice.noise';
+    if (localStorage[key] === '"browser"') localStorage[key] = '"none"';
   } catch {}
   window.asked = [];
+  window.noise = 0.06;
   const devices = navigator.mediaDevices;
   if (!devices) return;
   devices.getUserMedia = async ({ audio }) => {
@@ -32,11 +34,13 @@ LOUD = """() => {
     const play = () => {
       for (let i = 0; i < samples.length; i += 1) {
         const at = i / sampleRate;
+        const syllable = Math.sin(4 * Math.PI * at);
+        const phase = 2 * Math.PI * 130 * at + 10 * syllable;
         let voice = 0;
-        for (let n = 1; n <= 20; n += 1) voice += Math.sin(2 * Math.PI * 130 * n * at) / n;
+        for (let n = 1; n <= 20; n += 1) voice += Math.sin(n * phase) / n;
         samples[i] = window.says
-          ? 0.15 * voice * Math.abs(Math.sin(Math.PI * 3 * at))
-          : 0.06 * (Math.random() - 0.5);
+          ? 0.21 * voice * Math.max(0, syllable)
+          : window.noise * (Math.random() - 0.5);
       }
       const source = new AudioBufferSourceNode(context, { buffer, loop: true });
       source.connect(out);
@@ -44,11 +48,12 @@ LOUD = """() => {
       return source;
     };
     let now = play();
-    window.say = (on) => {
-      window.says = on;
+    window.say = (on, noise = 0.06) => {
+      Object.assign(window, { says: on, noise });
       now.disconnect();
       now = play();
     };
+    out.stream.getTracks()[0].getSettings = () => ({ noiseSuppression: audio.noiseSuppression });
     return out.stream;
   };
 }"""
@@ -72,6 +77,11 @@ LEVEL = """() => {
 """Volume of the received audio in the last two thirds of a second, in dBFS."""
 
 
+MODEL = "**/deepfilternet*.bin"
+FRAME_TAKES = "ms => { let now = 0; Date.now = () => (now += ms); }"
+"""Sets the speed that noise suppression measures, whatever the machine's load."""
+
+
 async def level(person: Speaker, wanted: Callable[[float], bool]) -> float:
     """Wait until a user hears this volume."""
     last = 0.0
@@ -84,11 +94,16 @@ async def level(person: Speaker, wanted: Callable[[float], bool]) -> float:
     return last
 
 
+async def pause_until(person: Speaker, condition: str) -> None:
+    await person.page.evaluate("say(false, 0.001)")
+    await person.until(condition)
+
+
 async def test_noise_suppression_keeps_the_voice_for_a_listener_without_https(
     server: Server, browser: Browser, rooms: tuple[str, str]
 ) -> None:
-    """The setting changes during a call. If our filter does not work, the browser's own one is
-    used.
+    """The setting changes during a call. The browser's own filter stands in while ours downloads,
+    and if ours is too slow or missing.
     """
     bob = await Speaker.come(browser, server, "bob", 880, IPHONE, host="hearth.test")
     ann = await Speaker.come(browser, server, "ann", 440, LOUD)
@@ -104,23 +119,30 @@ async def test_noise_suppression_keeps_the_voice_for_a_listener_without_https(
     await ann.page.get_by_role("button", name="Settings", exact=True).click()
     await ann.page.get_by_role("link", name="Voice and video").click()
     way = ann.page.get_by_role("group", name="Noise suppression")
+    (gate,) = (worker for worker in ann.page.workers if "gate" in worker.url)
+    await gate.evaluate(FRAME_TAKES, 0)
+    downloads: asyncio.Queue[Route] = asyncio.Queue()
+    await ann.page.route(MODEL, lambda route: downloads.put_nowait(route), times=1)
     await way.get_by_role("radio", name="Strong").check()
-    await level(bob, lambda db: abs(db - voice) < 4)
     await ann.until("asked.length === 2")
+    await (await downloads.get()).continue_()
+    await pause_until(ann, "asked.length === 3")
     await ann.page.evaluate("say(false)")
     await level(bob, lambda db: db < noise - 10)
     await ann.page.evaluate("say(true)")
     await level(bob, lambda db: abs(db - voice) < 4)
     await ann.page.evaluate("say(false)")
-    await way.get_by_role("radio", name="Standard").check()
-    # The browser does this itself, so that the microphone is not opened again.
+    await gate.evaluate(FRAME_TAKES, 20)
+    await expect(ann.page.get_by_role("status").filter(has_text="too slow")).to_be_visible()
+    await pause_until(ann, "asked.length === 4")
+    await ann.page.evaluate("say(false)")
+    # This microphone ignores the browser's suppression.
     await level(bob, lambda db: abs(db - noise) < 3)
     track = "(({ id, readyState }) => [id, readyState])(connections[0].getSenders()[0].track)"
     assert await ann.page.evaluate(track) == [before, "live"]
-    assert await ann.page.evaluate("[connections.length, asked]") == [1, [False, False, True]]
+    assert await ann.page.evaluate("[connections.length, asked]") == [1, [False, True, False, True]]
     await listen_without_https(bob, server)
-    await way.get_by_role("radio", name="Strong").check()
-    await ann.page.route(re.compile(r"rnnoise.*\.wasm$"), lambda route: route.abort())
+    await ann.page.route(MODEL, lambda route: route.abort())
     await ann.page.goto(server.url)
     await ann.connected()
     await ann.join("Kitchen")

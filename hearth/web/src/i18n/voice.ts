@@ -18,6 +18,11 @@ export const voice = texts("voice", {
   deletedChannel: "Deleted channel",
   inCommunity: "{channel} · {community}",
   camera: "Camera",
+  noBlur: {
+    title: "Turn on camera without blur?",
+    body: "This camera isn't blurring your background, so your video is off. If you turn it on, everyone in the call sees what's behind you.",
+    action: "Turn on without blur",
+  },
   screen: "Screen",
   mute: "Mute",
   unmute: "Unmute",
@@ -33,7 +38,9 @@ export const voice = texts("voice", {
     check: "Test connection",
     microphoneAgain: "Retry microphone",
     listening: "You can still listen.",
-    noise: "Strong noise suppression isn't supported in this browser. Using standard instead.",
+    music: "Music mode is on, so others hear every sound in your room.",
+    holdToTalk: "Hold to talk",
+    noise: "Strong noise suppression is unavailable or too slow on this device. Using standard instead.",
   },
   ended: {
     camera: "Your camera was disconnected, so your video is off.",
@@ -58,8 +65,17 @@ export const voice = texts("voice", {
     permission: "You no longer have permission to join this channel.",
     full: "The channel filled up while you were away.",
   },
+  noRoom: {
+    title: "Your room couldn't be created.",
+    reasons: {
+      rooms: "There's no space for more rooms here. Join an open one, or wait until one closes.",
+      rate: "You're creating rooms too quickly. Wait a minute.",
+      permission: "You don't have access to rooms here. Ask a moderator.",
+      unavailable: "Try again in a moment.",
+    },
+  },
   failure: {
-    background: { text: "Your device turned off the microphone in the background.", way: "Keep the app open during calls, or call from a browser tab." },
+    background: { text: "Your device turned off the microphone in the background.", way: "Keep the app on screen during calls, or use pocket mode in the call options." },
     outdated: { text: "This page is out of date.", way: "Reload the page." },
     rejected: { text: "The server rejected this browser's voice connection.", way: "Reload the page, or use another browser." },
     answer: { text: "This browser couldn't set up the voice connection.", way: "Reload the page, or use another browser." },

@@ -29,6 +29,12 @@ export const voiceDevices = texts("voiceDevices", {
   pending: { text: "Waiting for your microphone.", way: "If your browser asks for access, allow it." },
   interrupted: { text: "Your device has turned off the microphone.", way: "Check its mute switch, and end other calls or recordings." },
   soundLeftOut: "Sharing without sound, because the others would hear themselves on this system. To include sound, share a browser tab.",
+  streamInput: {
+    live: "Viewers hear {device}, even while you're muted.",
+    failed: "Couldn't use {device} for your stream's audio.",
+    isDefault: "Can't stream {device} while it's your system's default input. Make your microphone the default, and choose {device} again.",
+    disconnected: "{device} was disconnected, so your stream no longer has its audio.",
+  },
   unknown: "unknown error",
   names: { microphone: "Microphone {number}", speaker: "Speaker {number}", camera: "Camera {number}" },
 });

@@ -21,7 +21,7 @@ export const voiceSettings = texts("voiceSettings", {
   sensitivity: {
     label: "Input sensitivity {level}",
     auto: "Automatic input sensitivity",
-    autoHint: "Adapts to the background noise in your room.",
+    autoHint: "Adapts to your room. With strong noise suppression, it opens only for a voice.",
     always: "always on",
     slider: "Input sensitivity in decibels",
     hint: "Test your microphone while staying silent, then set the slider just above the noise level.",
@@ -50,6 +50,10 @@ export const voiceSettings = texts("voiceSettings", {
     label: "Priority speaker key",
     hint: "Hold this key while you speak to lower the other voices. It works in channels where you have the Priority speaker permission.",
   },
+  music: {
+    label: "Music mode",
+    hint: "Keeps your microphone open and unfiltered, for instruments and singing. For the best sound, wear headphones and turn off echo cancellation.",
+  },
   echo: { label: "Echo cancellation", hint: "Keeps others from hearing themselves through your speakers." },
   noise: {
     label: "Noise suppression",
@@ -57,11 +61,11 @@ export const voiceSettings = texts("voiceSettings", {
     browser: "Standard",
     strong: "Strong",
     hints: {
-      none: "No noise filtering. Best for music.",
+      none: "No noise filtering.",
       browser: "Removes steady noise such as fans and traffic.",
-      strong: "Also filters typing and barking. Needs a one-time 1.4 MB download and uses more CPU while you speak.",
+      strong: "Removes everything but voices, including typing. Needs a one-time 2.5 MB download and more CPU.",
     },
-    unavailable: "Strong noise suppression isn't supported in this browser. Using standard instead.",
+    unavailable: "Strong noise suppression is unavailable or too slow on this device. Using standard instead.",
   },
   gain: "Automatic gain control",
   sounds: { label: "Sounds", hint: "When people join or leave, and when you mute yourself." },

@@ -1,5 +1,7 @@
 // Microphones, speakers, cameras and screens: listing them, opening them, and explaining failures.
+import { applyBlur } from "../core/voice/blur.ts";
 import { DEFAULT_STREAM_QUALITY, screenConstraints, type StreamQuality } from "../core/voice/quality.ts";
+import { isCompanionDevice } from "../core/voice/streamAudio.ts";
 import { voiceDevices as text } from "../i18n/voiceDevices.ts";
 import { obstacle, type Task } from "./features.ts";
 import type { Failure } from "./machine.ts";
@@ -97,7 +99,7 @@ async function chosen(thing: Thing, id: string, ask: (which: { deviceId?: Constr
   }
 }
 
-/** Noise suppression: none, the browser's own, or the strong one of `suppressor.ts`. */
+/** Noise suppression: none, the browser's own, or the strong one of `suppression/`. */
 export type Noise = "none" | "browser" | "strong";
 
 export interface Treatment {
@@ -106,18 +108,54 @@ export interface Treatment {
   gain: boolean;
 }
 
+/** Firefox also lists PulseAudio's monitors, which carry what the speakers play. */
+const isMicrophone = ({ name }: Device): boolean => !isCompanionDevice(name) && !name.startsWith("Monitor of ");
+
+/** Open a microphone. The companion's device can become the system's default, but it counts only if it was chosen. */
 export function openMicrophone(id: string, treat: Treatment): Promise<MediaStream> {
-  return chosen("microphone", id, (which) =>
+  const ask = (which: MediaTrackConstraints) =>
     navigator.mediaDevices.getUserMedia({
       audio: { ...which, echoCancellation: treat.echo, noiseSuppression: treat.noise === "browser", autoGainControl: treat.gain, channelCount: 1 },
-    }),
-  );
+    });
+  return chosen("microphone", id, async (which) => {
+    const media = await ask(which);
+    const track = media.getAudioTracks()[0];
+    if (which.deviceId || !track) return media;
+    const { inputs } = await listDevices();
+    const microphones = inputs.filter(isMicrophone);
+    // Chromium on Linux doesn't tell what its default is. With several microphones, only the system knows the right one.
+    const isSuspect = track.getSettings().deviceId === "default" && inputs.some(({ name }) => isCompanionDevice(name)) && microphones.length <= 1;
+    if (!isSuspect && !isCompanionDevice(track.label)) return media;
+    track.stop();
+    if (!microphones[0]) throw new DOMException("no microphone", "NotFoundError");
+    return ask({ deviceId: { exact: microphones[0].id } });
+  });
 }
 
-export function openCamera(id: string): Promise<MediaStream> {
-  return chosen("camera", id, (which) =>
-    navigator.mediaDevices.getUserMedia({ video: { ...which, width: { ideal: 1280 }, height: { ideal: 720 }, frameRate: { ideal: 30, max: 30 } } }),
-  );
+const UNPROCESSED = { echoCancellation: false, noiseSuppression: false, autoGainControl: false };
+
+/** Open an input device for a stream. No other device may stand in for it, because that would be a microphone. */
+export function openStreamInput(id: string): Promise<MediaStream> {
+  return get("microphone", () => navigator.mediaDevices.getUserMedia({ audio: { ...UNPROCESSED, deviceId: { exact: id }, channelCount: 2 } }));
+}
+
+/** A camera that refuses the blur opens without it. The call checks that before it sends a frame. */
+async function askForCamera(which: MediaTrackConstraints, blur: boolean): Promise<MediaStream> {
+  const media = await navigator.mediaDevices.getUserMedia({ video: { ...which, width: { ideal: 1280 }, height: { ideal: 720 }, frameRate: { ideal: 30, max: 30 } } });
+  if (blur) await applyBlur(media, true).catch(() => {});
+  return media;
+}
+
+export function openCamera(id: string, blur: boolean): Promise<MediaStream> {
+  return chosen("camera", id, (which) => askForCamera(which, blur));
+}
+
+/** Open the camera on the other side. A phone has several lenses on each, so the next device serves only if the side is unknown. */
+export async function openOppositeCamera({ facingMode, deviceId }: MediaTrackSettings, blur: boolean): Promise<MediaStream> {
+  if (facingMode) return get("camera", () => askForCamera({ facingMode: { exact: facingMode === "user" ? "environment" : "user" } }, blur));
+  const { cameras } = await listDevices();
+  const next = cameras[(cameras.findIndex(({ id }) => id === deviceId) + 1) % cameras.length];
+  return openCamera(next?.id ?? "", blur);
 }
 
 /** Options that TypeScript does not know yet. */
@@ -133,7 +171,7 @@ interface ScreenOptions extends DisplayMediaStreamOptions {
 export function screenOptions(supported: { restrictOwnAudio?: boolean }, quality = DEFAULT_STREAM_QUALITY): ScreenOptions {
   return {
     video: screenConstraints(quality),
-    audio: { echoCancellation: false, noiseSuppression: false, autoGainControl: false, restrictOwnAudio: true },
+    audio: { ...UNPROCESSED, restrictOwnAudio: true },
     systemAudio: supported.restrictOwnAudio ? "include" : "exclude",
     windowAudio: supported.restrictOwnAudio ? "window" : "exclude",
   };

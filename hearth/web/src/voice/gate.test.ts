@@ -43,3 +43,15 @@ test("automatic sensitivity shuts out steady noise, and passes speech at the inp
   expect([run(quiet, 5_000), run(speech, 10_000), run(0.9, 100), run(quiet, 500)]).toEqual([0, 2 * speech, 1, 0]);
   expect([run(0, 100), run(quiet, 500)]).toEqual([0, 2 * quiet]);
 });
+
+test.each([
+  [0.9, 300],
+  [0.1, 100],
+  [0.01, 0],
+])("a loud frame with a voice probability of %d opens the automatic gate for %d ms", (voice, ms) => {
+  const gate = start({ gate: "auto", thresholdDb: null });
+  gate.followsSuppressor = true;
+  const frames = Array.from({ length: 50 }, () => new Float32Array(480).fill(0.1));
+  for (const [i, frame] of frames.entries()) gate.process(frame, frame, i === 0 ? voice : 0);
+  expect(10 * frames.filter((frame) => frame.at(-1) !== 0).length).toBe(ms);
+});

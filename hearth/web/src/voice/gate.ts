@@ -1,4 +1,4 @@
-// Measures the microphone and blocks silence. It runs off the main thread, in `gate.worker.ts` or `gate.worklet.ts`.
+// Measures the microphone and blocks silence. It runs off the main thread, as a part of `processor.ts`.
 
 /** Sound is delayed by this much, so that the beginning of the first word is not cut off. */
 const DELAY_S = 0.015;
@@ -8,11 +8,16 @@ const TELL_S = 0.03;
 const RAMP_S = 0.005;
 /** The automatic threshold stays this far above the noise, within limits that let quiet speech through. */
 const AUTO_DB = { margin: 12, min: -60, max: -38, risePerS: 4 };
+/** A clear voice holds the automatic gate open as usual. A faint one may be a word's start or a key, so it holds it briefly. */
+const VOICES = [
+  { probability: 0.2, db: -60, holdS: HOLD_S },
+  { probability: 0.05, db: -63, holdS: 0.1 },
+];
 
 export interface Rule {
   /** `auto` opens the gate for sound above the threshold. */
   gate: "auto" | "open" | "shut";
-  /** Null follows the background noise. */
+  /** Null listens for a voice, or without noise suppression, follows the background noise. */
   thresholdDb: number | null;
   /** The input volume in percent. It doesn't affect the threshold. */
   volume?: number;
@@ -27,6 +32,8 @@ export interface Told {
 
 export class Gate {
   readonly sampleRate: number;
+  /** Whether the input has passed through noise suppression. */
+  followsSuppressor = false;
   private readonly tell: (told: Told) => void;
   private rule: Rule = { gate: "shut", thresholdDb: -60 };
   private readonly ring: Float32Array;
@@ -54,22 +61,31 @@ export class Gate {
     this.openUntil = Date.now() + openMs;
   }
 
-  /** Fill a block of output. Without input, the microphone is silent. */
-  process(input: Float32Array | undefined, output: Float32Array): void {
+  /** Whether no sound can pass until the next rule. */
+  get isShut(): boolean {
+    return this.rule.gate === "shut" && this.openSamples === 0;
+  }
+
+  /** Fill a block of output, which may be the input's array. `voice` is the probability of a voice, if it is known. */
+  process(input: Float32Array | undefined, output: Float32Array, voice?: number): void {
     const { sampleRate } = this;
     let block = 0;
     for (let i = 0; i < output.length; i += 1) block += (input?.[i] ?? 0) ** 2;
     const { gate, thresholdDb, volume = 100 } = this.rule;
-    if (10 * Math.log10(block / output.length + 1e-10) >= (thresholdDb ?? this.autoDb)) this.held = HOLD_S * sampleRate;
-    else this.held = Math.max(0, this.held - output.length);
+    const holdS = this.holdFor(10 * Math.log10(block / output.length + 1e-10), voice);
+    this.held = Math.max(this.held - output.length, holdS * sampleRate);
     this.openSamples = Math.max(0, this.openSamples - output.length);
     const remote = this.openSamples > 0 && Date.now() < this.openUntil;
     const open = remote || gate === "open" || (gate === "auto" && this.held > 0);
     const step = 1 / (RAMP_S * sampleRate);
+    // Noise suppression has looked ahead already, so its probability needs no delay.
+    const delays = !this.followsSuppressor || thresholdDb !== null;
     for (let i = 0; i < output.length; i += 1) {
+      const sample = input?.[i] ?? 0;
+      const sent = delays ? (this.ring[this.at] as number) : sample;
       this.gain = open ? Math.min(1, this.gain + step) : Math.max(0, this.gain - step);
-      output[i] = Math.max(-1, Math.min(1, ((this.ring[this.at] as number) * this.gain * volume) / 100));
-      this.ring[this.at] = input?.[i] ?? 0;
+      output[i] = Math.max(-1, Math.min(1, (sent * this.gain * volume) / 100));
+      this.ring[this.at] = sample;
       this.at = (this.at + 1) % this.ring.length;
     }
     this.sum += block;
@@ -82,5 +98,12 @@ export class Gate {
       this.sum = this.counted = 0;
       this.tell({ db: this.db, open });
     }
+  }
+
+  /** Return how many seconds a block keeps the gate open. */
+  private holdFor(db: number, voice: number | undefined): number {
+    const { thresholdDb } = this.rule;
+    if (thresholdDb !== null || voice === undefined) return db >= (thresholdDb ?? this.autoDb) ? HOLD_S : 0;
+    return VOICES.find((least) => voice >= least.probability && db >= least.db)?.holdS ?? 0;
   }
 }

@@ -1,32 +1,36 @@
-// Runs the gate on each frame of a microphone as soon as it arrives.
-import { Gate, type Rule, type Told } from "./gate.ts";
+// Runs the processor on each frame of a microphone as soon as it arrives.
+import type { Rule } from "./gate.ts";
+import { Processor, type Report, type ToProcessor } from "./processor.ts";
+import type { Model } from "./suppression/model.ts";
 
-export type ToGateWorker = { output: WritableStream<AudioData> } | { input: ReadableStream<AudioData> | null } | { rule: Rule };
+export type ToGateWorker = { output: WritableStream<AudioData> } | { input: ReadableStream<AudioData> | null } | ToProcessor;
 
-const SILENCE: Told = { db: -100, open: false };
+const SILENCE: Report = { db: -100, open: false };
 /** A device that delivers nothing for this long counts as silent, so that the user doesn't appear to be speaking. */
 const STALL_MS = 500;
 
 let writer: WritableStreamDefaultWriter<AudioData> | undefined;
 let reader: ReadableStreamDefaultReader<AudioData> | undefined;
-let gate: Gate | undefined;
+let processor: Processor | undefined;
+let model: Model | null = null;
 let rule: Rule = { gate: "shut", thresholdDb: null };
 let ruleReceivedAt = 0;
 let stallTimer: ReturnType<typeof setTimeout> | undefined;
 
-function tell(told: Told): void {
-  postMessage(told);
+function tell(report: Report): void {
+  postMessage(report);
   clearTimeout(stallTimer);
   stallTimer = setTimeout(() => postMessage(SILENCE), STALL_MS);
 }
 
-/** Return the gate for a sample rate, which can change with the device. */
-function gateFor(sampleRate: number): Gate {
-  if (gate?.sampleRate === sampleRate) return gate;
-  gate = new Gate(sampleRate, tell);
+/** Return the processor for a sample rate, which can change with the device. */
+function processorFor(sampleRate: number): Processor {
+  if (processor?.sampleRate === sampleRate) return processor;
+  processor = new Processor(sampleRate, tell);
   const openMs = Math.max(0, (rule.openMs ?? 0) - (performance.now() - ruleReceivedAt));
-  gate.obey({ ...rule, openMs });
-  return gate;
+  processor.receive({ rule: { ...rule, openMs } });
+  processor.receive({ model });
+  return processor;
 }
 
 /** Return the average of all channels. An audio interface may have its microphone on either one. */
@@ -47,7 +51,7 @@ async function pass(frames: ReadableStreamDefaultReader<AudioData>): Promise<voi
     if (!frame) return;
     const { sampleRate, numberOfFrames, timestamp } = frame;
     const data = new Float32Array(numberOfFrames);
-    gateFor(sampleRate).process(mixDown(frame), data);
+    processorFor(sampleRate).process(mixDown(frame), data);
     frame.close();
     await writer?.write(
       new AudioData({ format: "f32-planar", sampleRate, numberOfChannels: 1, numberOfFrames, timestamp, data }),
@@ -62,7 +66,10 @@ addEventListener("message", ({ data }: MessageEvent<ToGateWorker>) => {
   } else if ("rule" in data) {
     rule = data.rule;
     ruleReceivedAt = performance.now();
-    gate?.obey(rule);
+    processor?.receive(data);
+  } else if ("model" in data) {
+    model = data.model;
+    processor?.receive(data);
   } else {
     // The streams fail once their tracks have stopped. The page notices if levels stay away for another reason.
     reader?.cancel().catch(() => {});

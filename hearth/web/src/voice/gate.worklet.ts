@@ -1,5 +1,5 @@
-// Runs the gate in the browser's audio thread.
-import { Gate, type Rule } from "./gate.ts";
+// Runs the processor in the browser's audio thread.
+import { Processor, type ToProcessor } from "./processor.ts";
 
 declare abstract class AudioWorkletProcessor {
   readonly port: MessagePort;
@@ -8,16 +8,16 @@ declare function registerProcessor(name: string, processor: new () => AudioWorkl
 declare const sampleRate: number;
 
 class GateProcessor extends AudioWorkletProcessor {
-  private readonly gate = new Gate(sampleRate, (told) => this.port.postMessage(told));
+  private readonly processor = new Processor(sampleRate, (report) => this.port.postMessage(report));
 
   constructor() {
     super();
-    this.port.onmessage = ({ data }: MessageEvent<Rule>) => this.gate.obey(data);
+    this.port.onmessage = ({ data }: MessageEvent<ToProcessor>) => this.processor.receive(data);
   }
 
   process(inputs: Float32Array[][], outputs: Float32Array[][]): boolean {
     const output = outputs[0]?.[0];
-    if (output) this.gate.process(inputs[0]?.[0], output);
+    if (output) this.processor.process(inputs[0]?.[0], output);
     return true;
   }
 }

@@ -1,9 +1,9 @@
-// Leads a microphone through the gate, in a worker where the browser allows that, and otherwise through Web Audio.
+// Leads a microphone through the processor, in a worker where the browser allows that, and otherwise through Web Audio.
 // oxlint-disable import/default -- Vite generates these exports.
-import type { Rule, Told } from "./gate.ts";
 import type { ToGateWorker } from "./gate.worker.ts";
 import workerUrl from "./gate.worker.ts?worker&url";
 import workletUrl from "./gate.worklet.ts?worker&url";
+import type { Report, ToProcessor } from "./processor.ts";
 
 declare class MediaStreamTrackProcessor {
   constructor(options: { track: MediaStreamTrack; maxBufferSize: number });
@@ -19,7 +19,7 @@ export interface GateThread {
   readonly track: MediaStreamTrack;
   /** Replace the input with a device or with a node of the microphone's context. */
   listen(source: MediaStream | AudioNode | null): void;
-  obey(rule: Rule): void;
+  send(message: ToProcessor): void;
   close(): void;
 }
 
@@ -30,7 +30,7 @@ const LOAD_TIMEOUT_MS = 10_000;
 const rules: { createScriptURL(url: string): string } = { createScriptURL: () => workerUrl };
 let policy: typeof rules | undefined;
 
-async function startInWorker(tell: (told: Told) => void): Promise<GateThread> {
+async function startInWorker(tell: (report: Report) => void): Promise<GateThread> {
   policy ??= (window.trustedTypes?.createPolicy("hearth-gate", rules) as typeof rules | undefined) ?? rules;
   const worker = new Worker(policy.createScriptURL(workerUrl), { type: "module" });
   const post = (message: ToGateWorker, stream?: Transferable | null) => worker.postMessage(message, stream ? [stream] : []);
@@ -49,7 +49,7 @@ async function startInWorker(tell: (told: Told) => void): Promise<GateThread> {
   } finally {
     clearTimeout(timer);
   }
-  worker.onmessage = ({ data }: MessageEvent<Told>) => tell(data);
+  worker.onmessage = ({ data }: MessageEvent<Report>) => tell(data);
   let node: AudioNode | null = null;
   return {
     track,
@@ -60,7 +60,7 @@ async function startInWorker(tell: (told: Told) => void): Promise<GateThread> {
       const input = heard ? new MediaStreamTrackProcessor({ track: heard, maxBufferSize: MAX_WAITING_FRAMES }).readable : null;
       post({ input }, input);
     },
-    obey: (rule) => post({ rule }),
+    send: (message) => post(message),
     close: () => worker.terminate(),
   };
 }
@@ -72,10 +72,15 @@ function streamOf(node: AudioNode): MediaStream {
   return destination.stream;
 }
 
-async function startInWorklet(context: AudioContext, tell: (told: Told) => void): Promise<GateThread> {
+/** Return the processor as a Web Audio node. Its port takes `ToProcessor` messages. */
+export async function makeProcessorNode(context: AudioContext): Promise<AudioWorkletNode> {
   await context.audioWorklet.addModule(workletUrl);
-  const gate = new AudioWorkletNode(context, "gate", { channelCount: 1, channelCountMode: "explicit", outputChannelCount: [1] });
-  gate.port.onmessage = ({ data }: MessageEvent<Told>) => tell(data);
+  return new AudioWorkletNode(context, "gate", { channelCount: 1, channelCountMode: "explicit", outputChannelCount: [1] });
+}
+
+async function startInWorklet(context: AudioContext, tell: (report: Report) => void): Promise<GateThread> {
+  const gate = await makeProcessorNode(context);
+  gate.port.onmessage = ({ data }: MessageEvent<Report>) => tell(data);
   let node: AudioNode | null = null;
   return {
     track: streamOf(gate).getAudioTracks()[0] as MediaStreamTrack,
@@ -84,13 +89,13 @@ async function startInWorklet(context: AudioContext, tell: (told: Told) => void)
       node = !source || "context" in source ? source : context.createMediaStreamSource(source);
       node?.connect(gate);
     },
-    obey: (rule) => gate.port.postMessage(rule),
+    send: (message) => gate.port.postMessage(message),
     close: () => {},
   };
 }
 
 /** Start a gate that calls `tell` about 30 times a second. Web Audio is the last resort, because it runs on the speaker's clock, behind a queue that adds 40 ms or more. */
-export function startGate(getContext: () => AudioContext, tell: (told: Told) => void): Promise<GateThread> {
+export function startGate(getContext: () => AudioContext, tell: (report: Report) => void): Promise<GateThread> {
   const useWebAudio = () => startInWorklet(getContext(), tell);
   return "MediaStreamTrackGenerator" in globalThis ? startInWorker(tell).catch(useWebAudio) : useWebAudio();
 }

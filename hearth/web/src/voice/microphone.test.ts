@@ -4,7 +4,7 @@ import { Microphone } from "./microphone.ts";
 
 const { openMicrophone, microphoneContext } = vi.hoisted(() => ({ openMicrophone: vi.fn(), microphoneContext: vi.fn() }));
 vi.mock("./devices.ts", () => ({ need: vi.fn(), openMicrophone }));
-vi.mock("./suppressor.ts", () => ({ microphoneContext }));
+vi.mock("./microphoneContext.ts", () => ({ microphoneContext }));
 vi.mock("./playback/resume.ts", () => ({ keepPlaying: () => vi.fn() }));
 
 const TREAT: Treatment = { echo: true, noise: "browser", gain: true };
@@ -15,7 +15,8 @@ let headset: FakeStream;
 
 class FakeStream {
   active = true;
-  getTracks = () => [{ stop: () => (this.active = false), getSettings: () => ({ deviceId: "headset" }) }];
+  settings: MediaTrackSettings = { deviceId: "headset" };
+  getTracks = () => [{ stop: () => (this.active = false), getSettings: () => this.settings }];
   getAudioTracks = this.getTracks;
 }
 
@@ -33,7 +34,13 @@ beforeEach(async () => {
   vi.stubGlobal("AudioWorkletNode", FakeNode);
   const node = () => new FakeNode();
   // A real context also reports "running" for a while after `close`.
-  microphoneContext.mockReturnValue({ state: "running", audioWorklet: { addModule: vi.fn() }, createMediaStreamSource: node, resume: () => Promise.resolve(), close: vi.fn() });
+  microphoneContext.mockReturnValue({
+    state: "running",
+    audioWorklet: { addModule: vi.fn() },
+    createMediaStreamSource: node,
+    resume: () => Promise.resolve(),
+    close: vi.fn(),
+  });
   microphone = await Microphone.make({ level: vi.fn(), plain: vi.fn(), ended });
   openMicrophone.mockResolvedValueOnce((headset = new FakeStream()));
   await microphone.open("", TREAT);
@@ -66,3 +73,13 @@ test.each([false, true])("a failure to reopen is reported unless a switch overto
   await settle();
   expect(ended).toHaveBeenCalledTimes(switches ? 0 : 1);
 });
+
+test.each([{ noiseSuppression: true }, { autoGainControl: true }])(
+  "a device that keeps %o while it is open is closed first",
+  async (kept) => {
+    const [shared, fresh] = [Object.assign(new FakeStream(), { settings: kept }), new FakeStream()];
+    openMicrophone.mockImplementation(() => Promise.resolve(headset.active ? shared : fresh));
+    await microphone.open("", { echo: true, noise: "none", gain: false });
+    expect([headset.active, shared.active, fresh.active, microphone.deviceId]).toEqual([false, false, true, "headset"]);
+  },
+);

@@ -2,8 +2,11 @@
 import { need, openMicrophone, type Treatment } from "./devices.ts";
 import type { Rule } from "./gate.ts";
 import { type GateThread, startGate } from "./gateThread.ts";
+import { microphoneContext } from "./microphoneContext.ts";
 import { keepPlaying } from "./playback/resume.ts";
-import { makeSuppressor, microphoneContext } from "./suppressor.ts";
+import type { Report } from "./processor.ts";
+import { loadModel, loadModelQuickly } from "./suppression/download.ts";
+import { canSuppress, type Model } from "./suppression/model.ts";
 
 export interface MicrophoneListener {
   /** Called about 30 times a second with the level in dB below full scale, and whether sound is sent. */
@@ -16,7 +19,19 @@ export interface MicrophoneListener {
   plain(on: boolean): void;
 }
 
-const isShut = (rule: Rule | null) => rule?.gate === "shut" && !rule.openMs;
+/** A change of noise suppression can clip a syllable, so it waits this long for a closed gate or a level this low. */
+const PAUSE = { waitMs: 30_000, db: -50 };
+
+/** Return whether a device's track has other processing than `treat` asks for, as far as the browser tells. */
+function differsFrom(media: MediaStream, treat: Treatment): boolean {
+  const settings = media.getAudioTracks()[0]?.getSettings();
+  return settings?.noiseSuppression === (treat.noise !== "browser") || settings?.autoGainControl === !treat.gain;
+}
+
+/** Return the treatment that the browser has to apply. Its own suppression stands in for a missing model. */
+function browserTreatment(model: Model | null, treat: Treatment): Treatment {
+  return treat.noise === "strong" && !model ? { ...treat, noise: "browser" } : treat;
+}
 
 /** An AudioContext that starts at its first use. A gate in a worker needs none. */
 class LazyContext {
@@ -43,13 +58,14 @@ export class Microphone {
   private readonly context: LazyContext;
   private readonly gate: GateThread;
   private readonly listener: MicrophoneListener;
-  private source: MediaStreamAudioSourceNode | null = null;
   private media: MediaStream | null = null;
-  /** The node ahead of the gate, if any. */
-  private input: AudioNode | null = null;
-  /** Created at first use. Null if it does not work. */
-  private suppressor: Promise<AudioWorkletNode | null> | null = null;
-  private rule: Rule | null = null;
+  /** The model of strong noise suppression, once it has arrived and unless it has failed. */
+  private model: Model | null = null;
+  private modelInUse: Model | null = null;
+  /** Whether the model was too slow or broke. The next call tries it again. */
+  private gaveUp = false;
+  /** Since when the wrong kind of noise suppression has been in use. */
+  private outdatedAt: number | null = null;
   /** The processing that `media` was opened with. */
   private treat: Treatment | null = null;
   /** Identifies the only call of `open` that may still take effect. */
@@ -67,8 +83,10 @@ export class Microphone {
     need("speak");
     const context = new LazyContext();
     try {
-      const gate = await startGate(() => context.get(), ({ db, open }) => listener.level(db, open));
-      return new Microphone(context, gate, listener);
+      let microphone: Microphone | undefined;
+      const gate = await startGate(() => context.get(), (report) => microphone?.receive(report));
+      microphone = new Microphone(context, gate, listener);
+      return microphone;
     } catch (error) {
       context.close();
       throw error;
@@ -79,10 +97,11 @@ export class Microphone {
    * times, the last call wins. Returns false if another call or `close` overtook it. Throws `NoDevice`. */
   async open(id: string, treat: Treatment): Promise<boolean> {
     const mine = (this.pending = Symbol());
-    const strong = treat.noise === "strong" && this.track.readyState !== "ended";
-    const suppressor = strong ? await this.suppressing() : null;
+    const strong = treat.noise === "strong";
+    if (strong && !this.gaveUp) this.model ??= await loadModelQuickly();
     if (mine !== this.pending || this.track.readyState === "ended") return false;
-    const next = await openMicrophone(id, strong && !suppressor ? { ...treat, noise: "browser" } : treat).catch((error: unknown) => {
+    const model = this.modelFor(treat);
+    const next = await this.openDevice(id, browserTreatment(model, treat), mine).catch((error: unknown) => {
       if (mine !== this.pending) return null;
       this.pending = null;
       throw error;
@@ -96,9 +115,10 @@ export class Microphone {
     this.release();
     this.context.started?.resume().catch(() => {});
     this.media = next;
-    this.input = suppressor;
+    this.useModel(model);
     this.connect(next);
-    this.listener.plain(strong && !suppressor);
+    this.listener.plain(strong && this.gaveUp);
+    if (strong && !model && !this.gaveUp) void this.awaitModel();
     const track = next.getAudioTracks()[0];
     if (track) track.onended = () => this.media === next && this.listener.ended();
     if (track) track.onmute = track.onunmute = () => this.listener.changed?.();
@@ -122,9 +142,14 @@ export class Microphone {
     return this.media?.getAudioTracks()[0]?.getSettings().deviceId;
   }
 
+  /** The device's own track, ahead of our processing. */
+  get deviceTrack(): MediaStreamTrack | undefined {
+    return this.media?.getAudioTracks()[0];
+  }
+
   /** Whether the device delivers audio. Phones mute it for a phone call, and in the background. */
   get isLive(): boolean {
-    // `dropBacklog` is reopening it.
+    // It is being reopened.
     if (this.pending && this.treat && !this.media) return true;
     const track = this.media?.getAudioTracks()[0];
     return track?.readyState === "live" && !track.muted;
@@ -132,9 +157,7 @@ export class Microphone {
 
   /** Say when sound is sent. */
   obey(rule: Rule): void {
-    this.rule = rule;
-    this.gate.obey(rule);
-    void this.suppressor?.then((node) => node?.port.postMessage({ rests: isShut(rule) }));
+    this.gate.send({ rule });
   }
 
   close(): void {
@@ -145,32 +168,66 @@ export class Microphone {
     this.context.close();
   }
 
-  private connect(media: MediaStream): void {
-    this.source?.disconnect();
-    this.source = this.input && this.context.get().createMediaStreamSource(media);
-    if (this.input) this.source?.connect(this.input);
-    this.gate.listen(this.input ?? media);
+  private async openDevice(id: string, treat: Treatment, request: symbol): Promise<MediaStream> {
+    const next = await openMicrophone(id, treat);
+    if (!this.media || request !== this.pending || !differsFrom(next, treat)) return next;
+    // While a device is open, Chromium gives each new track the processing of the first one.
+    next.getTracks().forEach((track) => track.stop());
+    this.release();
+    return openMicrophone(id, treat);
   }
 
-  private suppressing(): Promise<AudioWorkletNode | null> {
-    this.suppressor ??= makeSuppressor(this.context.get(), () => {
-      if (this.context.get().state === "closed") return;
-      this.suppressor = Promise.resolve(null);
-      this.listener.ended();
-    }).then(
-      (node) => {
-        node.port.postMessage({ rests: isShut(this.rule) });
-        return node;
-      },
-      () => null,
-    );
-    return this.suppressor;
+  private connect(media: MediaStream): void {
+    const sampleRate = media.getAudioTracks()[0]?.getSettings().sampleRate;
+    // Without the browser's processing, a device keeps its own rate, which Web Audio converts.
+    const needsResampling = this.treat?.noise === "strong" && sampleRate !== undefined && !canSuppress(sampleRate);
+    this.gate.listen(needsResampling ? this.context.get().createMediaStreamSource(media) : media);
+  }
+
+  private modelFor(treat: Treatment): Model | null {
+    return treat.noise === "strong" && !this.gaveUp ? this.model : null;
+  }
+
+  private useModel(model: Model | null): void {
+    this.outdatedAt = null;
+    if (model === this.modelInUse) return;
+    this.modelInUse = model;
+    this.gate.send({ model });
+  }
+
+  private async awaitModel(): Promise<void> {
+    try {
+      this.model = await loadModel();
+    } catch {
+      if (this.media) this.listener.plain(this.treat?.noise === "strong");
+    }
+  }
+
+  private receive({ db, open, gaveUp }: Report): void {
+    this.listener.level(db, open);
+    if (gaveUp && !this.gaveUp) {
+      this.gaveUp = true;
+      this.listener.plain(this.treat?.noise === "strong");
+    }
+    const { treat } = this;
+    if (!treat || this.pending || this.modelFor(treat) === this.modelInUse) return;
+    this.outdatedAt ??= performance.now();
+    if (!open || db < PAUSE.db || performance.now() - this.outdatedAt > PAUSE.waitMs) this.switchSuppression(treat);
+  }
+
+  /** Change between the model and the browser's suppression. */
+  private switchSuppression(treat: Treatment): void {
+    const model = this.modelFor(treat);
+    this.useModel(model);
+    if (!this.media || !differsFrom(this.media, browserTreatment(model, treat))) return;
+    this.open(this.deviceId ?? "", treat).catch(() => {
+      if (!this.media) this.listener.ended();
+    });
   }
 
   private release(): void {
     this.gate.listen(null);
-    this.source?.disconnect();
     this.media?.getTracks().forEach((track) => track.stop());
-    this.source = this.media = null;
+    this.media = null;
   }
 }

@@ -1,8 +1,12 @@
 // Records the microphone for a voice message, with its length and waveform.
 import { waveformOf } from "../core/messages/media/waveform.ts";
 import { need, openMicrophone, type Treatment } from "./devices.ts";
+import { makeProcessorNode } from "./gateThread.ts";
+import { microphoneContext } from "./microphoneContext.ts";
 import { keepPlaying, resumeAudio } from "./playback/resume.ts";
-import { makeSuppressor, microphoneContext } from "./suppressor.ts";
+import type { ToProcessor } from "./processor.ts";
+import { loadModelQuickly } from "./suppression/download.ts";
+import { canSuppress } from "./suppression/model.ts";
 
 export interface Recorded {
   file: File;
@@ -19,6 +23,16 @@ const FORMS: [type: string, name: string][] = [
 const BITS = 48_000;
 const LOOK_MS = 50;
 export const LONGEST_S = 20 * 60;
+
+/** Return a node with strong noise suppression and an open gate, if the model is at hand. */
+async function makeSuppressor(context: AudioContext): Promise<AudioNode | null> {
+  const model = canSuppress(context.sampleRate) ? await loadModelQuickly() : null;
+  if (!model) return null;
+  const node = await makeProcessorNode(context);
+  const messages: ToProcessor[] = [{ model }, { rule: { gate: "open", thresholdDb: null } }];
+  for (const message of messages) node.port.postMessage(message);
+  return node;
+}
 
 export class Recorder {
   private readonly media: MediaStream;
@@ -63,7 +77,7 @@ export class Recorder {
   static async begin(id: string, treat: Treatment, told: (seconds: number, levels: number[]) => void): Promise<Recorder> {
     need("record");
     const context = microphoneContext();
-    const suppressor = treat.noise === "strong" ? await makeSuppressor(context, () => {}).catch(() => null) : null;
+    const suppressor = treat.noise === "strong" ? await makeSuppressor(context).catch(() => null) : null;
     try {
       const noise = treat.noise === "strong" && !suppressor ? "browser" : treat.noise;
       return new Recorder(context, suppressor, await openMicrophone(id, { ...treat, noise }), told);

@@ -4,6 +4,7 @@ import { NoDevice, onDevices, why } from "./devices.ts";
 import { MICROPHONE_SUSPENDED } from "./failures.ts";
 import type { Failure } from "./machine.ts";
 import { Microphone } from "./microphone.ts";
+import { SilenceDetector } from "./silence.ts";
 import type { Wishes } from "./talk.ts";
 
 /** With this threshold everything is sent. */
@@ -44,6 +45,7 @@ export class Speaking {
   private silentChecks = Infinity;
   private readonly timer = setInterval(() => this.check(), CHECK_MS);
   private readonly forgetDevices = onDevices(() => (this.missed || this.usesFallback()) && this.retry());
+  private readonly silence = new SilenceDetector(() => this.report());
   private sent = false;
   private over = false;
   private disturbedAt = Infinity;
@@ -79,6 +81,7 @@ export class Speaking {
     this.over = true;
     clearInterval(this.timer);
     this.forgetDevices();
+    this.silence.close();
     this.mic?.close();
   }
 
@@ -120,10 +123,11 @@ export class Speaking {
     this.idleChecks += 1;
     this.silentChecks += 1;
     const wasSuspended = this.reported === MICROPHONE_SUSPENDED;
+    this.silence.watch(this.mic?.deviceTrack);
     this.report();
     if (this.isOpening || this.missed) return;
-    if (!this.mic?.isLive) {
-      // iOS doesn't always unmute on return. Any other mute may be the user's own, so it stays.
+    if (!this.mic?.isLive || this.silence.isSilenced) {
+      // Phones don't always unmute on return. Any other mute may be the user's own, so it stays.
       if (wasSuspended && !document.hidden) this.retry();
       this.idleChecks = 0;
     } else if (this.idleChecks === IDLE_CHECKS.rebuild) {
@@ -137,6 +141,7 @@ export class Speaking {
     const isIdle = this.idleChecks >= IDLE_CHECKS.report;
     if (this.missed) return this.missed;
     if (this.isOpening) return this.reported ?? (isIdle ? PENDING : this.reported);
+    if (this.silence.isSilenced) return MICROPHONE_SUSPENDED;
     if (this.mic?.isLive) return isIdle ? INTERRUPTED : null;
     return document.hidden && navigator.maxTouchPoints && this.reported !== INTERRUPTED ? MICROPHONE_SUSPENDED : INTERRUPTED;
   }

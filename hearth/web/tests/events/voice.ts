@@ -3,7 +3,7 @@ import { vi } from "vitest";
 import "../../src/actions/voice/remotes/receiver.ts";
 import { connectionIs } from "../../src/store/users/session.ts";
 import "../../src/store/voice/soundboard.ts";
-import { calls, own, ownIs, refused, renewed, ringing, server, stages, voiceOf } from "../../src/store/voice/voice.ts";
+import { calls, own, ownIs, joinRefused, refused, renewed, ringing, server, stages, voiceOf } from "../../src/store/voice/voice.ts";
 import { setSounds } from "../../src/store/voice/voiceDevice.ts";
 import { ann, bob, cat, GROUP, GUILD, guild, NEW, OTHER_GUILD, ready, receive, VOICE } from "../support/session.ts";
 import type { Row, Table } from "./table.ts";
@@ -64,6 +64,10 @@ export const voiceRows: Table = {
     VOICE_REJOIN_REFUSED({ sets }) {
       const refusal = { session_id: "lost", reason: "full" };
       sets(refusal, refused, refusal);
+    },
+    VOICE_JOIN_REFUSED({ sets }) {
+      const refusal = { channel_id: VOICE, reason: "rooms" };
+      sets(refusal, joinRefused, refusal);
     },
     CALL_CREATE({ sets }) {
       const call = { channel_id: GROUP, ringing: [ann.id], voice_states: [state(bob, { channel_id: GROUP })] };

@@ -5,9 +5,9 @@ import * as store from "../../store/voice/voiceDevice.ts";
 const loadDevices = () => import("../../voice/devices.ts");
 
 /** Hear the level of a microphone that is only tried; gives the way to end it. `play` lets the person hear themself. */
-export async function tryMicrophone(level: (db: number, open: boolean) => void, play: boolean): Promise<() => void> {
+export async function tryMicrophone(level: (db: number, open: boolean) => void, play: boolean, noise = store.noise()): Promise<() => void> {
   const [{ Microphone }, { Hearing }] = await Promise.all([import("../../voice/microphone.ts"), import("../../voice/hearing.ts")]);
-  const open = () => mic.open(store.microphone(), { echo: store.echo(), noise: store.noise(), gain: store.gain() });
+  const open = () => mic.open(store.microphone(), store.treatment(noise));
   const mic = await Microphone.make({ level, ended: () => void open().catch(() => {}), plain: store.setPlainNoise });
   try {
     await open();
@@ -20,8 +20,8 @@ export async function tryMicrophone(level: (db: number, open: boolean) => void, 
   hearing?.add("test", mic.track);
   const stopFollowing = createRoot((dispose) => {
     createEffect(() => {
-      const thresholdDb = store.autoThreshold() ? null : store.threshold();
-      mic.obey({ gate: thresholdDb !== null && thresholdDb <= -80 ? "open" : "auto", thresholdDb, volume: store.inputVolume() });
+      const thresholdDb = store.gateThreshold();
+      mic.obey({ gate: thresholdDb !== null && thresholdDb <= store.LOWEST_DB ? "open" : "auto", thresholdDb, volume: store.inputVolume() });
       hearing?.adjust();
     });
     return dispose;
@@ -34,7 +34,7 @@ export async function tryMicrophone(level: (db: number, open: boolean) => void, 
 }
 
 export async function lookThroughCamera(): Promise<MediaStream> {
-  return (await loadDevices()).openCamera(store.camera());
+  return (await loadDevices()).openCamera(store.camera(), store.blur());
 }
 
 export async function devices(): Promise<import("../../voice/devices.ts").Devices> {

@@ -37,6 +37,8 @@ let renewals = 0;
 let connectedAt = Infinity;
 /** The voice session of the last connection, until another one is requested. */
 let sessionId = "";
+/** The state of the call that the last join has interrupted. */
+let beforeJoin: Partial<typeof store.own> = {};
 
 /** Ask the server for a token. The connection starts when it arrives. */
 function begin(): void {
@@ -132,10 +134,12 @@ function awaitCause(expectsToken = !currentTalk()): void {
 export function join(channel: Channel): void {
   if (isAgeGated(channel.id)) return;
   if (store.own.channelId === channel.id && store.own.phase !== "failed") return;
+  if (store.myRoomOf(channel)) return;
   loadTalk().catch(() => {});
   if (encryptionMode(channel) !== "off") preloadWorker();
   const guildId = channel.guild_id ?? null;
-  const { phase, guildId: was } = store.own;
+  const { phase, again, deafMic, guildId: was } = store.own;
+  if (phase !== "asking") beforeJoin = { phase, again, deafMic };
   if (phase !== "none" && was !== guildId) leave();
   store.ownIs({
     again: false,
@@ -146,6 +150,17 @@ export function join(channel: Channel): void {
     deafMic: null,
   });
   beginAfresh();
+}
+
+/** Return to the call that a refused join would have replaced. Return false if there is none. */
+function keepCall(): boolean {
+  const voice = store.myVoice();
+  if (!voice || !currentTalk()) return false;
+  clearTimeout(asking);
+  sessionId = voice.session_id;
+  store.ownIs({ ...beforeJoin, channelId: voice.channel_id, rejoinSessionId: sessionId });
+  syncFlags();
+  return true;
 }
 
 /** Join or start a call. `ring` calls the others. */
@@ -327,6 +342,15 @@ createRoot(() => {
       if (store.own.phase !== "asking" || refused?.session_id !== store.own.rejoinSessionId) return;
       store.ownIs({ refusal: refused.reason });
       reconnect();
+    }),
+  );
+  createEffect(
+    on(store.joinRefused, (refused) => {
+      if (store.own.phase !== "asking" || refused?.channel_id !== store.own.channelId) return;
+      const ways: Record<string, string> = text.noRoom.reasons;
+      const way = ways[refused.reason] ?? text.noRoom.reasons.unavailable;
+      if (keepCall()) room.setNotice(`${text.noRoom.title} ${way}`);
+      else fail({ text: text.noRoom.title, way, again: refused.reason !== "permission" });
     }),
   );
   createEffect(() => {

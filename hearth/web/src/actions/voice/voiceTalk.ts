@@ -33,6 +33,11 @@ export const encryptionMode = (channel?: Channel): string =>
 export const usesPushToTalk = (): boolean =>
   device.mode() === "push" || (myChannel() !== undefined && !may(myChannel(), "USE_VAD"));
 
+const isSilent = (): boolean => isMuted() || silenced() || Boolean(myVoice()?.mute);
+
+/** Return whether the user is in a call in which neither they nor the community has muted them. */
+export const canBeHeard = (): boolean => own.phase !== "none" && own.phase !== "failed" && !isSilent();
+
 const mayTakePriority = (): boolean => may(myChannel(), "PRIORITY_SPEAKER");
 
 /** Return the codes of the keys that do something in the current call. Without the permission, the priority key is plain push to talk. */
@@ -46,18 +51,18 @@ export function talkKeys(): string[] {
 export function wishes(): Wishes {
   const channel = myChannel();
   return {
-    muted: isMuted() || silenced() || Boolean(myVoice()?.mute),
+    muted: isSilent(),
     deafened: own.selfDeaf,
     push: usesPushToTalk(),
     held: held.size > 0,
     priority: mayTakePriority() && held.has(device.priorityKey()),
     remoteUntil,
-    thresholdDb: device.autoThreshold() ? null : device.threshold(),
+    thresholdDb: device.gateThreshold(),
     inputVolume: device.inputVolume(),
     outputVolume: device.outputVolume(),
     microphone: device.microphone(),
     speaker: device.speaker(),
-    treat: { echo: device.echo(), noise: device.noise(), gain: device.gain() },
+    treat: device.treatment(),
     volumes: device.volumes(),
     blocked: Object.keys(relationships).filter(isBlocked),
     streamVolumes: Object.fromEntries(watchedUsers().map((userId) => [userId, device.streamVolumeOf(userId)])),
@@ -73,6 +78,13 @@ export function wishes(): Wishes {
 export function holdRemotely(until: number): void {
   if (until === remoteUntil) return;
   remoteUntil = until;
+  talk?.wish(wishes());
+}
+
+/** Open or close the microphone with the button that replaces the key on a touch screen. */
+export function holdToTalk(isHeld: boolean): void {
+  if (isHeld) held.add("button");
+  else held.delete("button");
   talk?.wish(wishes());
 }
 

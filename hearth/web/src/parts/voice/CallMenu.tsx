@@ -1,17 +1,21 @@
 // The menus of the call controls: input, output and video devices, and stream quality.
 import { createSignal, type JSX, onCleanup, Show } from "solid-js";
 import { devices, onDevices } from "../../actions/voice/devices.ts";
-import { changeStreamQuality, setScreenOn } from "../../actions/voice/voiceVideo.ts";
+import { changeBlur, changeStreamQuality, setScreenOn } from "../../actions/voice/voiceVideo.ts";
+import { offersBlur } from "../../core/voice/blur.ts";
 import { FRAME_RATES, RESOLUTIONS, type StreamQuality } from "../../core/voice/quality.ts";
+import { findStreamInput, isCompanionDevice, SCREEN_AUDIO } from "../../core/voice/streamAudio.ts";
 import { call as text } from "../../i18n/call.ts";
 import { soundboard } from "../../i18n/soundboard.ts";
 import { own } from "../../store/voice/voice.ts";
 import * as prefs from "../../store/voice/voiceDevice.ts";
+import { touch } from "../../ui/media.ts";
 import { Menu, type MenuItem, type Spot } from "../../ui/Menu.tsx";
 import { navigate } from "../../ui/router.ts";
 import { attempt } from "../../ui/toast.tsx";
 import { openDialog } from "../shell/dialogs.ts";
 import type { CallMenuKind } from "./menuTrigger.tsx";
+import { setInPocket } from "./pocket.ts";
 import { hasSoundboard } from "./soundboard/PanelPart.tsx";
 
 type Devices = Awaited<ReturnType<typeof devices>>;
@@ -61,7 +65,22 @@ function presetItems(startsSharing: boolean): MenuItem[] {
 const resolutionLabel = (height: number | null) =>
   height ? text.stream.height({ height: String(height) }) : text.stream.source;
 
-function streamItems(): MenuItem[] {
+function audioSourceItem({ inputs }: Devices): MenuItem {
+  const current = findStreamInput(inputs, prefs.streamInput());
+  // Only someone who turns down the companion's device loses its preselection.
+  const screenChoice = inputs.some(({ name }) => isCompanionDevice(name)) ? SCREEN_AUDIO : "";
+  return {
+    text: text.stream.audio,
+    description: current?.name ?? text.stream.screenAudio,
+    hidden: inputs.length === 0,
+    items: [
+      { text: text.stream.screenAudio, checked: !current, run: () => prefs.setStreamInput(screenChoice) },
+      ...inputs.map(({ id, name }) => ({ text: name, checked: id === current?.id, run: () => prefs.setStreamInput(id) })),
+    ],
+  };
+}
+
+function streamItems(available: Devices): MenuItem[] {
   const items: MenuItem[] = [
     ...presetItems(false),
     {
@@ -75,6 +94,7 @@ function streamItems(): MenuItem[] {
       note: text.stream.fps({ number: prefs.streamQuality().frameRate }),
       items: FRAME_RATES.map((number) => qualityItem("frameRate", number, text.stream.fps({ number }))),
     },
+    audioSourceItem(available),
   ];
   if (own.screen) {
     const run = () => void attempt(() => setScreenOn(true));
@@ -84,16 +104,27 @@ function streamItems(): MenuItem[] {
 }
 
 function menuItems(kind: CallMenuKind, available: Devices): MenuItem[] {
-  if (kind === "share") return presetItems(true);
-  if (kind === "stream") return streamItems();
+  if (kind === "share") return [...presetItems(true), { ...audioSourceItem(available), apart: true }];
+  if (kind === "stream") return streamItems(available);
   const settings: MenuItem = { text: text.settings, icon: "gear", apart: true, run: () => navigate("/settings/voice") };
+  const blur: MenuItem = {
+    text: text.blur,
+    toggle: true,
+    checked: prefs.blur(),
+    hidden: own.camera ? !offersBlur(own.camera) : !prefs.blur(),
+    run: () => void attempt(() => changeBlur(!prefs.blur())),
+  };
+  const pocket: MenuItem = { text: text.pocket.title, icon: "lock", hidden: !touch(), run: () => setInPocket(true) };
+  if (kind === "cameras") return [...deviceItems(kind, available), { ...blur, apart: true }, settings];
   if (kind !== "all") return [...deviceItems(kind, available), settings];
   const kinds = (["inputs", "outputs", "cameras"] as const).filter((name) => available[name].length);
   const sounds: MenuItem = { text: soundboard.title, icon: "note", run: () => openDialog({ kind: "soundboard" }) };
   return [
     ...(hasSoundboard() ? [sounds] : []),
+    pocket,
+    blur,
     ...kinds.map((name) => ({ text: text.menu[name], items: deviceItems(name, available) })),
-    ...(own.screen ? streamItems() : []),
+    ...(own.screen ? streamItems(available) : []),
     settings,
   ];
 }

@@ -10,8 +10,9 @@ import { isPrivate, may } from "../../store/guilds/channels.ts";
 import { isStage, own } from "../../store/voice/voice.ts";
 import { IconButton } from "../../ui/Button.tsx";
 import type { IconName } from "../../ui/Icon.tsx";
-import { narrow } from "../../ui/media.ts";
+import { narrow, touch } from "../../ui/media.ts";
 import { attempt } from "../../ui/toast.tsx";
+import { FlipCameraButton } from "./FlipCameraButton.tsx";
 import { offersScreen } from "./offersScreen.ts";
 import { Quality } from "./Quality.tsx";
 import { StageControls } from "./room/Stage.tsx";
@@ -82,6 +83,7 @@ function SpeakerControls(props: { channel: Channel }): JSX.Element {
           state={own.camera ? "live" : undefined}
           onClick={() => void attempt(() => setCameraOn(!own.camera))}
         />
+        <FlipCameraButton class={styles.flip} />
       </Show>
       <Show when={allowed("STREAM") && offersScreen()}>
         <SplitButton
@@ -101,8 +103,8 @@ function SpeakerControls(props: { channel: Channel }): JSX.Element {
 export function Controls(props: { channel: Channel; fullScreen: boolean; onFullScreen: () => void }): JSX.Element {
   const menu = createCallMenu("all");
   return (
-    <div class={styles.bar}>
-      <div class={styles.buttons} role="group" aria-label={voice.region} data-controls>
+    <div class={styles.bar} data-soundboard>
+      <div class={styles.buttons} role="group" aria-label={voice.region} data-controls data-call-controls>
         <Show when={isStage(props.channel)} fallback={<SpeakerControls channel={props.channel} />}>
           <StageControls channel={props.channel} speaks={<SpeakerControls channel={props.channel} />} />
         </Show>
@@ -118,7 +120,7 @@ export function Controls(props: { channel: Channel; fullScreen: boolean; onFullS
       <Show when={own.phase === "connected"}>
         <Quality words class={styles.quality} />
       </Show>
-      <Show when={narrow()}>
+      <Show when={narrow() || touch()}>
         <IconButton
           icon="gear"
           label={call.menu.all}
@@ -129,6 +131,8 @@ export function Controls(props: { channel: Channel; fullScreen: boolean; onFullS
           onClick={(event) => menu.open(event.currentTarget)}
         />
         <menu.Host />
+      </Show>
+      <Show when={narrow()}>
         <LastPlayed class={styles.played} />
       </Show>
       <IconButton

@@ -1,9 +1,13 @@
 // A preview of the person's camera, which nobody else sees.
 import { createEffect, createSignal, type JSX, on, onCleanup, Show } from "solid-js";
 import { lookThroughCamera } from "../../actions/voice/devices.ts";
+import { changeBlur } from "../../actions/voice/voiceVideo.ts";
+import { offersBlur } from "../../core/voice/blur.ts";
+import { call } from "../../i18n/call.ts";
 import { voiceSettings as text } from "../../i18n/voiceSettings.ts";
-import { camera } from "../../store/voice/voiceDevice.ts";
+import { blur, camera } from "../../store/voice/voiceDevice.ts";
 import { Button } from "../../ui/Button.tsx";
+import { Switch } from "../../ui/Field.tsx";
 import { attempt } from "../../ui/toast.tsx";
 import styles from "./Preview.module.css";
 
@@ -44,6 +48,9 @@ export function Preview(props: { onSeen: () => void }): JSX.Element {
             </Button>
           </>
         )}
+      </Show>
+      <Show when={media() ? offersBlur(media()) : blur()}>
+        <Switch label={call.blur} checked={blur()} onChange={(on) => void attempt(() => changeBlur(on, media()))} />
       </Show>
     </div>
   );

@@ -1,19 +1,22 @@
 // Problems of the person's voice connection, with their solutions.
 import { type JSX, Match, Show, Switch } from "solid-js";
 import { retry, retryMicrophone } from "../../actions/voice/voice.ts";
+import { canBeHeard, usesPushToTalk } from "../../actions/voice/voiceTalk.ts";
 import { call } from "../../i18n/call.ts";
 import { voice as text } from "../../i18n/voice.ts";
+import { voiceDevices } from "../../i18n/voiceDevices.ts";
 import { chatting, place } from "../../store/shell/place.ts";
 import { session } from "../../store/users/session.ts";
 import { restriction } from "../../store/voice/restriction.ts";
 import { callStatus } from "../../store/voice/status.ts";
 import { own } from "../../store/voice/voice.ts";
-import { plainNoise } from "../../store/voice/voiceDevice.ts";
-import { audioBlocked, setAudioBlocked } from "../../store/voice/voiceRoom.ts";
+import { chosenNoise, music, plainNoise } from "../../store/voice/voiceDevice.ts";
+import { audioBlocked, setAudioBlocked, streamedDevice } from "../../store/voice/voiceRoom.ts";
 import { Button } from "../../ui/Button.tsx";
-import { narrow } from "../../ui/media.ts";
+import { narrow, touch } from "../../ui/media.ts";
 import { follow } from "../../ui/router.ts";
 import { EncryptionNote } from "./Encryption.tsx";
+import { HoldToTalk } from "./HoldToTalk.tsx";
 import styles from "./VoiceNotes.module.css";
 
 /** Return the state of the connection in a few words. */
@@ -103,9 +106,24 @@ export function VoiceNotes(props: { more?: JSX.Element }): JSX.Element {
           </div>
         )}
       </Show>
-      <Show when={own.phase === "connected" && plainNoise() && !own.deafMic}>
+      <Show when={own.phase === "connected" && plainNoise() && chosenNoise() === "strong" && !own.deafMic}>
         <div class={styles.note} data-note="noise">
           <p>{text.notes.noise}</p>
+        </div>
+      </Show>
+      <Show when={streamedDevice()}>
+        <div class={styles.note} data-note="stream">
+          <p>{voiceDevices.streamInput.live({ device: streamedDevice() })}</p>
+        </div>
+      </Show>
+      <Show when={music() && canBeHeard() && !usesPushToTalk()}>
+        <div class={styles.note} data-note="music">
+          <p>{text.notes.music}</p>
+        </div>
+      </Show>
+      <Show when={touch() && canBeHeard() && usesPushToTalk()}>
+        <div class={styles.note} data-note="talk">
+          <HoldToTalk />
         </div>
       </Show>
     </>

@@ -17,7 +17,6 @@ import { offersScreen } from "./offersScreen.ts";
 import { Quality } from "./Quality.tsx";
 import { SoundboardPart } from "./soundboard/PanelPart.tsx";
 import { roomInSight, stayWords, VoiceNotes } from "./VoiceNotes.tsx";
-import "./notices.ts";
 import styles from "./VoicePanel.module.css";
 
 export default function VoicePanel(): JSX.Element {
@@ -39,7 +38,7 @@ export default function VoicePanel(): JSX.Element {
     return channel !== undefined && (isPrivate(channel) || may(channel, "STREAM")) && !(isStage(channel) && silenced());
   };
   return (
-    <section class={styles.panel} aria-label={text.region}>
+    <section class={styles.panel} aria-label={text.region} data-call-controls>
       <div class={styles.top} data-state={state()}>
         <Show
           when={own.phase === "connected"}
@@ -73,7 +72,7 @@ export default function VoicePanel(): JSX.Element {
       <Show when={!roomInSight()}>
         <VoiceNotes />
       </Show>
-      <Show when={own.phase === "connected" && shows()}>
+      <Show when={own.camera || own.screen || (own.phase === "connected" && shows())}>
         <div class={styles.tools}>
           <Button
             {...cameraMenu.handlers}

@@ -67,7 +67,9 @@ const [server, setServer] = createSignal<Server | null>(null, { equals: false })
 const [renewed, setRenewed] = createSignal(0);
 /** The last rejoin that the server has refused. */
 const [refused, setRefused] = createSignal<{ session_id: string; reason: Refusal }>();
-export { refused, renewed, server };
+/** The last time that the server has refused to create a voice room. */
+const [joinRefused, setJoinRefused] = createSignal<{ channel_id: Id; reason: string }>();
+export { joinRefused, refused, renewed, server };
 
 // Queries
 
@@ -128,6 +130,17 @@ export function myChannel(): Channel | undefined {
   return own.channelId ? channels[own.channelId] : undefined;
 }
 
+/** Return the voice room that the user is in, if they have created it by joining this channel. */
+export function myRoomOf(lobby: Channel): Channel | undefined {
+  const channel = own.phase === "failed" ? undefined : myChannel();
+  return lobby.creates_rooms && channel?.temporary?.lobby_id === lobby.id && channel.temporary.creator_id === myId() ? channel : undefined;
+}
+
+/** Return whether a channel is a voice room that the user may name, limit and lock. */
+export function managesRoom(channel: Channel): boolean {
+  return Boolean(channel.temporary) && may(channel, channel.temporary?.creator_id === myId() ? "CONNECT" : "MANAGE_CHANNELS");
+}
+
 /** Return the person's voice state if it belongs to this window. */
 export function myVoice(): VoiceState | undefined {
   return own.phase === "none" ? undefined : voiceOf(own.guildId ?? own.channelId, myId());
@@ -140,6 +153,7 @@ export function allMyVoices(): VoiceState[] {
 
 /** Return whether a channel is full for the person. */
 export function isFull(channel: Channel): boolean {
+  if (channel.creates_rooms || channel.temporary?.creator_id === myId()) return false;
   const limit = channel.user_limit ?? 0;
   return limit > 0 && voicesIn(channel).length >= limit && !voiceOf(homeOf(channel), myId());
 }
@@ -241,6 +255,9 @@ export const reducers: Reducers = {
   },
   VOICE_REJOIN_REFUSED(d: { session_id: string; reason: Refusal }) {
     setRefused(d);
+  },
+  VOICE_JOIN_REFUSED(d: { channel_id: Id; reason: string }) {
+    setJoinRefused(d);
   },
   CALL_CREATE(d: Call & { voice_states?: VoiceState[] }) {
     setCalls(d.channel_id, { channel_id: d.channel_id, ringing: d.ringing });

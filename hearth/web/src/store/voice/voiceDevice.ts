@@ -2,7 +2,7 @@
 import { createSignal } from "solid-js";
 import { DEFAULT_STREAM_QUALITY } from "../../core/voice/quality.ts";
 import type { Id } from "../../core/api/types.ts";
-import type { Noise } from "../../voice/devices.ts";
+import type { Noise, Treatment } from "../../voice/devices.ts";
 import { read, remembered } from "../shell/kept.ts";
 
 export type { Noise };
@@ -23,14 +23,16 @@ export const [priorityKey, setPriorityKey] = remembered<string>("voice.priorityK
 export const [microphone, setMicrophone] = remembered<string>("voice.microphone", "");
 export const [speaker, setSpeaker] = remembered<string>("voice.speaker", "");
 export const [camera, setCamera] = remembered<string>("voice.camera", "");
+export const [blur, setBlur] = remembered<boolean>("voice.blur", false);
 export const [echo, setEcho] = remembered<boolean>("voice.echo", true);
 // Older versions stored true for the browser's own suppression, and false for none.
-const [keptNoise, setNoise] = remembered<Noise | boolean>("voice.noise", "browser");
-export const noise = (): Noise => (keptNoise() === false ? "none" : keptNoise() === true ? "browser" : (keptNoise() as Noise));
+const [keptNoise, setNoise] = remembered<Noise | boolean | null>("voice.noise", null);
 export { setNoise };
 /** Whether strong suppression is chosen but does not work, so that the browser's own is used. */
 export const [plainNoise, setPlainNoise] = createSignal(false);
 export const [gain, setGain] = remembered<boolean>("voice.gain", true);
+/** Whether the microphone is sent as it is, whatever the settings for speech say. */
+export const [music, setMusic] = remembered<boolean>("voice.music", false);
 export const [sounds, setSounds] = remembered<boolean>("voice.sounds", true);
 /** Whether private calls may use a direct connection, which shows each person the other's IP address. */
 export const [direct, setDirect] = remembered<boolean>("voice.direct", false);
@@ -39,12 +41,41 @@ export const [volumes, setVolumes] = remembered<Record<Id, number>>("voice.volum
 /** The same for the sound of their screens. */
 export const [streamVolumes, setStreamVolumes] = remembered<Record<Id, number>>("voice.streamVolumes", {});
 export const [streamQuality, setStreamQuality] = remembered("voice.streamQuality", DEFAULT_STREAM_QUALITY);
+/** The ID of the input device that supplies a stream's audio, `SCREEN_AUDIO`, or "" for automatic. */
+export const [streamInput, setStreamInput] = remembered<string>("voice.streamInput", "");
 /** Whether the person joins muted or deafened, as they left. */
 export const [muted, setMuted] = remembered<boolean>("voice.muted", false);
 export const [deafened, setDeafened] = remembered<boolean>("voice.deafened", false);
 
 /** Settings that stay after a log-out, because they belong to the device. */
-export const VOICE_DEVICE = ["voice.mode", "voice.threshold", "voice.autoThreshold", "voice.inputVolume", "voice.outputVolume", "voice.key", "voice.priorityKey", "voice.microphone", "voice.speaker", "voice.camera", "voice.echo", "voice.noise", "voice.gain", "voice.sounds", "voice.soundboard", "voice.streamQuality"];
+export const VOICE_DEVICE = ["voice.mode", "voice.threshold", "voice.autoThreshold", "voice.inputVolume", "voice.outputVolume", "voice.key", "voice.priorityKey", "voice.microphone", "voice.speaker", "voice.camera", "voice.blur", "voice.echo", "voice.noise", "voice.gain", "voice.music", "voice.sounds", "voice.soundboard", "voice.streamQuality", "voice.streamInput"];
+
+/** The threshold that sends everything. */
+export const LOWEST_DB = -80;
+
+/** Return the noise suppression that the user has picked, if any. */
+export function chosenNoise(): Noise | null {
+  const kept = keptNoise();
+  if (typeof kept !== "boolean") return kept;
+  return kept ? "browser" : "none";
+}
+
+/** Return the noise suppression for calls. Phones and tablets have their own, and run on a battery. */
+export function noise(): Noise {
+  return chosenNoise() ?? (globalThis.matchMedia?.("(pointer: coarse)").matches ? "browser" : "strong");
+}
+
+/** Return how the microphone is processed. */
+export function treatment(suppression: Noise = noise()): Treatment {
+  if (music()) return { echo: echo(), noise: "none", gain: false };
+  return { echo: echo(), noise: suppression, gain: gain() };
+}
+
+/** Return the threshold of voice activity, or null for the automatic one. */
+export function gateThreshold(): number | null {
+  if (music()) return LOWEST_DB;
+  return autoThreshold() ? null : threshold();
+}
 
 export function volumeOf(userId: Id): number {
   return volumes()[userId] ?? 100;

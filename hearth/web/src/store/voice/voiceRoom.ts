@@ -44,6 +44,9 @@ export const [encryption, setEncryption] = createSignal<EncryptionStatus | null>
 /** A message about voice that is shown once. */
 export const [notice, setNotice] = createSignal("", { equals: false });
 
+/** A camera that was kept off because it doesn't blur, with the way to turn it on anyway. */
+export const [unblurredCamera, setUnblurredCamera] = createSignal<{ turnOn: () => Promise<void> } | null>(null);
+
 /** The last time that someone else moved the user. */
 export const [moved, setMoved] = createSignal<{ from: Id | null; to: Id }>();
 
@@ -155,3 +158,6 @@ export function hasLeft(userId: Id): void {
   speakingIs(userId, false);
   hasStreams(userId, []);
 }
+
+/** The name of the device that the user's stream takes its sound from, if it could be a microphone. */
+export const [streamedDevice, setStreamedDevice] = createSignal("");

@@ -51,10 +51,11 @@ export default function VoiceCheck(): JSX.Element {
     const missing = obstacle("speak");
     if (missing) return setMic({ state: "bad", ...missing });
     try {
+      // Any sound proves that the device works, so this needs no strong noise suppression.
       end = await tryMicrophone((db) => {
         setLevel(db);
         if (db > AUDIBLE) setMic({ state: "ok", text: text.microphone.heard });
-      }, false);
+      }, false, "browser");
       setLevel(QUIETEST);
       setMic({ state: "warn", ...text.microphone.open });
     } catch (error) {

@@ -8,6 +8,7 @@ import {
   camera, direct, echo, gain, microphone, mode, noise, plainNoise, pushKey, setCamera, setDirect, setEcho, setGain, setMicrophone,
   setMode, setNoise, setPushKey, setSounds, setSpeaker, setThreshold, sounds, speaker, threshold,
   autoThreshold, inputVolume, outputVolume, priorityKey, setAutoThreshold, setInputVolume, setOutputVolume, setPriorityKey,
+  gateThreshold, LOWEST_DB, music, setMusic, treatment,
 } from "../../store/voice/voiceDevice.ts";
 import { voiceSettings as text } from "../../i18n/voiceSettings.ts";
 import { Button } from "../../ui/Button.tsx";
@@ -20,8 +21,6 @@ import { KeyField } from "./KeyField.tsx";
 import { RemoteSettings } from "./remotes/RemoteSettings.tsx";
 import page from "../settings/Settings.module.css";
 import styles from "./VoiceSettings.module.css";
-
-const LOWEST = -80;
 
 /** Return whether to offer the priority key: to those who can use it, or have one to remove. */
 function offersPriority(): boolean {
@@ -36,7 +35,7 @@ function Volume(props: { label: string; value: number; onInput: (percent: number
 
 export default function VoiceSettings(): JSX.Element {
   const [found, { refetch }] = createResource(devices);
-  const [level, setLevel] = createSignal(LOWEST);
+  const [level, setLevel] = createSignal(LOWEST_DB);
   const [loud, setLoud] = createSignal(false);
   const [testing, setTesting] = createSignal<"level" | "hear" | null>(null);
   // It stays after the key is removed, so that the focus isn't lost.
@@ -46,7 +45,7 @@ export default function VoiceSettings(): JSX.Element {
     end?.();
     end = null;
     setTesting(null);
-    setLevel(LOWEST);
+    setLevel(LOWEST_DB);
   };
   const test = async (how: "level" | "hear") => {
     stop();
@@ -61,7 +60,7 @@ export default function VoiceSettings(): JSX.Element {
   };
   // Test the new choice at once.
   createEffect((before: string | undefined) => {
-    const now = JSON.stringify([microphone(), speaker(), echo(), noise(), gain()]);
+    const now = JSON.stringify([microphone(), speaker(), treatment()]);
     const how = testing();
     if (before !== undefined && before !== now && how) void test(how);
     return now;
@@ -79,8 +78,8 @@ export default function VoiceSettings(): JSX.Element {
     const gone: [string, string][] = chosen && !known.some((one) => one.id === chosen) ? [[chosen, text.unplugged]] : [];
     return [["", text.system], ...known.map((one): [string, string] => [one.id, one.name]), ...gone];
   };
-  const percent = (db: number) => Math.max(0, Math.min(100, ((db - LOWEST) / -LOWEST) * 100));
-  const always = () => threshold() <= LOWEST;
+  const percent = (db: number) => Math.max(0, Math.min(100, ((db - LOWEST_DB) / -LOWEST_DB) * 100));
+  const always = () => threshold() <= LOWEST_DB;
   return (
     <div class={page.section}>
       <h1>{text.title}</h1>
@@ -105,9 +104,9 @@ export default function VoiceSettings(): JSX.Element {
           <p class={styles.label} id="level">
             {text.level}
           </p>
-          <div class={styles.meter} role="meter" aria-labelledby="level" aria-valuemin={LOWEST} aria-valuemax={0} aria-valuenow={Math.round(level())} aria-valuetext={testing() ? text.decibels({ number: Math.round(level()) }) : text.notMeasured} data-loud={testing() && loud() ? "" : undefined}>
+          <div class={styles.meter} role="meter" aria-labelledby="level" aria-valuemin={LOWEST_DB} aria-valuemax={0} aria-valuenow={Math.round(level())} aria-valuetext={testing() ? text.decibels({ number: Math.round(level()) }) : text.notMeasured} data-loud={testing() && loud() ? "" : undefined}>
             <span style={{ width: `${testing() ? percent(level()) : 0}%` }} />
-            <Show when={mode() === "activity" && !autoThreshold() && !always()}>
+            <Show when={mode() === "activity" && gateThreshold() === threshold() && !always()}>
               <i style={{ left: `${percent(threshold())}%` }} />
             </Show>
           </div>
@@ -137,13 +136,13 @@ export default function VoiceSettings(): JSX.Element {
         <Show
           when={mode() === "push"}
           fallback={
-            <>
+            <Show when={!music()}>
               <Switch label={text.sensitivity.auto} hint={text.sensitivity.autoHint} checked={autoThreshold()} onChange={setAutoThreshold} />
               <Show when={!autoThreshold()}>
                 <Slider
                   label={text.sensitivity.label({ level: <b>{always() ? text.sensitivity.always : text.decibels({ number: threshold() })}</b> })}
                   hint={text.sensitivity.hint}
-                  min={LOWEST}
+                  min={LOWEST_DB}
                   max="-10"
                   step="1"
                   value={threshold()}
@@ -151,7 +150,7 @@ export default function VoiceSettings(): JSX.Element {
                   onInput={(event) => setThreshold(Number(event.currentTarget.value))}
                 />
               </Show>
-            </>
+            </Show>
           }
         >
           <KeyField label={text.key.label} hint={text.key.hint} code={pushKey()} onChange={setPushKey} />
@@ -160,19 +159,22 @@ export default function VoiceSettings(): JSX.Element {
           <KeyField label={text.priority.label} hint={text.priority.hint} code={priorityKey()} isOptional onChange={setPriorityKey} />
         </Show>
       </div>
-      <RemoteSettings />
       <div class={page.part}>
+        <Switch label={text.music.label} hint={text.music.hint} checked={music()} onChange={setMusic} />
         <Switch label={text.echo.label} hint={text.echo.hint} checked={echo()} onChange={setEcho} />
-        <div class={styles.noise}>
-          <Choice label={text.noise.label} value={noise()} options={[["none", text.noise.none], ["browser", text.noise.browser], ["strong", text.noise.strong]]} onChange={setNoise} />
-          <p class="soft small" role="status">
-            {noise() === "strong" && plainNoise() ? text.noise.unavailable : text.noise.hints[noise()]}
-          </p>
-        </div>
-        <Switch label={text.gain} checked={gain()} onChange={setGain} />
+        <Show when={!music()}>
+          <div class={styles.noise}>
+            <Choice label={text.noise.label} value={noise()} options={[["none", text.noise.none], ["browser", text.noise.browser], ["strong", text.noise.strong]]} onChange={setNoise} />
+            <p class="soft small" role="status">
+              {noise() === "strong" && plainNoise() ? text.noise.unavailable : text.noise.hints[noise()]}
+            </p>
+          </div>
+          <Switch label={text.gain} checked={gain()} onChange={setGain} />
+        </Show>
         <Switch label={text.sounds.label} hint={text.sounds.hint} checked={sounds()} onChange={setSounds} />
         <Switch label={text.direct.label} hint={text.direct.hint} checked={direct()} onChange={setDirect} />
       </div>
+      <RemoteSettings />
       <div class={page.part}>
         <Show when={found.latest} keyed>
           {(list) => <SelectField label={text.camera} value={camera()} options={options(list.cameras, camera())} onChange={(event) => setCamera(event.currentTarget.value)} />}

@@ -7,7 +7,7 @@ import type { Identity, Payload, PublishedTrack } from "../machine.ts";
 import { keepPlaying } from "../playback/resume.ts";
 import type { Counted } from "../quality.ts";
 import type { ScreenEncoding } from "../screen/encoding.ts";
-import { microphoneContext } from "../suppressor.ts";
+import { microphoneContext } from "../microphoneContext.ts";
 import type { VideoSample } from "../videoSampler.ts";
 import { AudioReceiver, AudioSender, OPUS } from "./audio.ts";
 // oxlint-disable-next-line import/default -- Vite generates this export.
@@ -64,7 +64,10 @@ export class SocketTransport {
     this.context = context;
     this.host = host;
     this.releaseContext = keepPlaying(context);
-    const encrypting = (lane: Lane): FrameSink => ({ send: (frame) => host.encryption.encrypt(frame), backlogMs: (now) => lane.backlogMs(now) });
+    const encrypting = (lane: Lane): FrameSink => ({
+      send: (frame) => host.encryption.encrypt(frame),
+      backlogMs: (now) => lane.backlogMs(now),
+    });
     this.senders = {
       audio: new AudioSender(context, TRACK_ID.audio, encrypting(this.audioLane), () => this.tick()),
       screen_audio: new AudioSender(context, TRACK_ID.screen_audio, encrypting(this.audioLane)),
@@ -103,7 +106,9 @@ export class SocketTransport {
   /** Publish the current tracks, after a change or a resume. */
   again(): void {
     this.confirmed = false;
-    const types = (Object.keys(TRACK_ID) as PublishedTrack["type"][]).filter((type) => type === "audio" || this.senders[type].track);
+    const types = (Object.keys(TRACK_ID) as PublishedTrack["type"][]).filter(
+      (type) => type === "audio" || this.senders[type].track,
+    );
     this.host.select(types.map((type) => ({ id: TRACK_ID[type], type })));
   }
 
@@ -235,7 +240,9 @@ export class SocketTransport {
         // The buffers report the peak-to-peak spread, and WebRTC the deviation.
         jitterMs: Math.round(Math.max(0, ...stats.map(({ jitterMs }) => jitterMs)) / 2),
       },
-      pictures: [...this.videoReceivers.values()].map(({ mid, receiver }) => receiver.sample(mid, now)).concat(this.senders.screen.sample(now)),
+      pictures: [...this.videoReceivers.values()]
+        .map(({ mid, receiver }) => receiver.sample(mid, now))
+        .concat(this.senders.screen.sample(now)),
     };
   }
 

@@ -5,14 +5,17 @@ import { wantPictures } from "../../../actions/voice/voiceVideo.ts";
 import type { Channel, Id } from "../../../core/api/types.ts";
 import { room as text } from "../../../i18n/room.ts";
 import { voice } from "../../../i18n/voice.ts";
+import { shell } from "../../../i18n/shell.ts";
+import { voiceRooms } from "../../../i18n/voiceRooms.ts";
 import { channelName, isPrivate, may } from "../../../store/guilds/channels.ts";
 import { nameIn } from "../../../store/guilds/guilds.ts";
 import { myId } from "../../../store/users/session.ts";
 import { callStatus } from "../../../store/voice/status.ts";
-import { audienceOf, calls, homeOf, isFull, isStage, own, speakersIn, voicesIn } from "../../../store/voice/voice.ts";
+import { audienceOf, calls, homeOf, isFull, isStage, managesRoom, own, speakersIn, voicesIn } from "../../../store/voice/voice.ts";
 import { room, setSpotlight, spotlight, watched } from "../../../store/voice/voiceRoom.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { keepFocus } from "../../../ui/focus.ts";
+import { openDialog } from "../../shell/dialogs.ts";
 import { Controls } from "../Controls.tsx";
 import { createFullScreen, isLandscapePhone, makeBackgroundInert } from "../fullScreen.ts";
 import { createIdle } from "../idle.ts";
@@ -145,6 +148,11 @@ export default function Room(props: { channel: Channel; strip?: boolean }): JSX.
           <Show when={!props.strip && !stage() && !immersive()}>
             <p>
               <Show when={own.phase === "connected" && users().length === 1}>{text.alone} </Show>
+              <Show when={managesRoom(props.channel)}>
+                <Button kind="quiet" icon={props.channel.temporary?.locked ? "lock" : "pencil"} aria-haspopup="dialog" onClick={() => openDialog({ kind: "voiceRoom", channelId: props.channel.id })}>
+                  {shell.channels.roomSettings}
+                </Button>
+              </Show>
             </p>
           </Show>
           <Controls channel={props.channel} fullScreen={fullScreen.active()} onFullScreen={fullScreen.toggle} />
@@ -168,12 +176,13 @@ function Door(props: { channel: Channel; strip?: boolean }): JSX.Element {
   const called = () => (calls[props.channel.id]?.ringing ?? []).filter((id) => id !== myId());
   const bar = () => {
     if (isPrivate(props.channel)) return "";
-    if (!may(props.channel, "CONNECT")) return text.door.locked;
+    if (!may(props.channel, "CONNECT")) return props.channel.temporary?.locked ? voiceRooms.lockedDoor : text.door.locked;
     if (isFull(props.channel) && !may(props.channel, "MOVE_MEMBERS")) return text.door.full;
     return "";
   };
   const count = () => voicesIn(props.channel).length;
   const there = () => {
+    if (props.channel.creates_rooms) return voiceRooms.door;
     if (count() === 0) return text.door.empty;
     if (!isStage(props.channel)) return text.door.people({ count: count() });
     const listeners = audienceOf(props.channel).length;

@@ -1,5 +1,5 @@
 // A stage: its topic, its audience, requests to speak, and the person's controls.
-import { createMemo, For, type JSX, Match, Show, Switch } from "solid-js";
+import { createMemo, type JSX, Match, Show, Switch } from "solid-js";
 import { answerInvitation, askToSpeak, closeStage, letSpeak, setOnStage } from "../../../actions/voice/stage.ts";
 import type { Channel, VoiceState } from "../../../core/api/types.ts";
 import { dialogs } from "../../../i18n/dialogs.ts";
@@ -13,6 +13,7 @@ import { audienceOf, hasAsked, isInvited, isSpeaker, moderatesStage, stages, voi
 import { Button, IconButton } from "../../../ui/Button.tsx";
 import { Icon } from "../../../ui/Icon.tsx";
 import { attempt } from "../../../ui/toast.tsx";
+import { GradualFor } from "../../../ui/Gradual.tsx";
 import { openDialog } from "../../shell/dialogs.ts";
 import { Face } from "../../users/Face.tsx";
 import { showProfile } from "../../users/profile.ts";
@@ -60,9 +61,9 @@ export function Audience(props: { channel: Channel }): JSX.Element {
           <Show when={asked()}>{(count) => <span class={styles.asking}>{text.asking({ count: count() })}</span>}</Show>
         </h3>
         <ul>
-          <For each={ids()}>
+          <GradualFor each={ids()}>
             {(id) => <Show when={list().find((one) => one.user_id === id)}>{(state) => <Listener channel={props.channel} state={state()} />}</Show>}
-          </For>
+          </GradualFor>
         </ul>
       </section>
     </Show>

@@ -30,7 +30,7 @@ export function SoundboardPart(): JSX.Element {
     <>
       <LastPlayed class={styles.played} />
       <Show when={hasSoundboard()}>
-        <Button icon="note" class={styles.open} aria-haspopup="dialog" onClick={() => openDialog({ kind: "soundboard" })}>
+        <Button icon="note" class={styles.open} aria-haspopup="dialog" data-soundboard onClick={() => openDialog({ kind: "soundboard" })}>
           {text.title}
         </Button>
       </Show>
