@@ -1,4 +1,4 @@
-// The first run, the menu, and the wiring between keys and servers.
+// The first run, the three ways to run, and the wiring between keys, games and servers.
 
 package main
 
@@ -6,147 +6,224 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
+	"os"
+	"os/signal"
+	"slices"
 	"strings"
 	"sync"
+	"syscall"
+	"time"
+)
+
+const (
+	trayCheckInterval = 2 * time.Second
+	// How long the last requests may delay quitting.
+	quitTimeout = time.Second
 )
 
 type app struct {
-	config *config
-	input  input
-	tokens *tokenStore
+	ctx  context.Context
+	quit context.CancelFunc
+
+	input input
+	games *games
+	sound *streamSound
+	// links is replaced, never changed.
+	links       shared[[]*link]
+	keysProblem shared[error]
+
+	// A command holds commandLock, which guards the fields below it.
+	commandLock sync.Mutex
+	config      *config
+	tokens      tokenStore
+	stopKeys    func()
+
+	running sync.WaitGroup
+}
+
+func newApp(settings *config, keys input) *app {
+	a := &app{config: settings, input: keys, games: &games{}, stopKeys: func() {}}
+	a.ctx, a.quit = context.WithCancel(context.Background())
+	a.games.names.set(settings.GameNames)
+	a.sound = startDesktopServices(a.ctx)
+	a.running.Go(func() { a.games.run(a.ctx, a.sharesGames) })
+	return a
+}
+
+// close ends the game status at once, and gives Discord its socket back.
+func (a *app) close() {
+	a.quit()
+	finished, finish := context.WithCancel(context.Background())
+	go func() {
+		a.running.Wait()
+		for _, link := range a.links.get() {
+			link.stop()
+		}
+		finish()
+	}()
+	sleep(finished, quitTimeout)
+}
+
+func (a *app) sharesGames() bool {
+	for _, link := range a.links.get() {
+		if link.sharesGames.get() {
+			return true
+		}
+	}
+	return false
 }
 
 // loadTokens returns the number of servers that are usable.
-func (a app) loadTokens() (loaded int) {
+func (a *app) loadTokens(ui ui) (loaded int) {
+	a.tokens.prompt = ui.askHidden
 	for i, server := range a.config.Servers {
-		token, err := a.tokens.load(server)
-		if err != nil {
-			fmt.Printf("Skipped %s: %v. Restart to retry, or pair again.\n", server.Origin, err)
-			continue
+		var err error
+		if a.config.Servers[i].token, err = a.tokens.load(server); err != nil {
+			ui.tell(fmt.Sprintf("Skipped %s: %v. Restart to retry, or pair again.", server.Origin, err))
+		} else {
+			loaded++
 		}
-		a.config.Servers[i].token = token
-		loaded++
 	}
 	return loaded
 }
 
-// relay sends the keys to all servers until ctx ends or the keys become unreadable.
-func (a app) relay(ctx context.Context) error {
-	ctx, cancel := context.WithCancel(ctx)
-	var running sync.WaitGroup
-	defer running.Wait()
-	defer cancel()
-	var senders []*sender
+// openLinks connects to the servers that have no link yet.
+func (a *app) openLinks() {
+	links := slices.Clone(a.links.get())
 	for _, server := range a.config.Servers {
-		if server.token == "" {
-			continue
+		if !slices.ContainsFunc(links, func(l *link) bool { return l.origin == server.Origin }) {
+			links = append(links, openLink(a.ctx, server, a.games.activity))
 		}
-		sender := newSender(newClient(server.Origin, server.CA), server.token)
-		senders = append(senders, sender)
-		running.Go(func() { sender.run(ctx) })
 	}
-	return a.input.watch(ctx, func(event keyEvent) {
-		for _, sender := range senders {
-			select {
-			case sender.events <- event:
-			case <-ctx.Done():
-			}
+	a.links.set(links)
+}
+
+func (a *app) setUp(ui ui) error {
+	a.loadTokens(ui)
+	for len(a.config.Servers) == 0 {
+		if err := a.pairServer(ui); err != nil {
+			return err
+		}
+	}
+	if a.input.hasKeys() {
+		return nil
+	}
+	return a.input.chooseKeys(ui)
+}
+
+func (a *app) watchKeys() {
+	a.keysProblem.set(nil)
+	a.stopKeys = start(a.ctx, func(ctx context.Context) {
+		err := a.input.watch(ctx, a.sendKey)
+		// The key's real release would go unseen.
+		a.sendKey(keyEvent{talk, false})
+		if err == nil {
+			return
+		}
+		a.keysProblem.set(err)
+		if *background {
+			a.quit()
+		} else {
+			report("The keys stopped working: %v. Restart Hearth Companion.", err)
 		}
 	})
 }
 
-func (a app) runInBackground() error {
+func (a *app) sendKey(event keyEvent) {
+	for _, link := range a.links.get() {
+		link.sendKey(event)
+	}
+}
+
+// serve runs until the user quits. `menu` gets a context that ends once the tray icon is shown.
+func (a *app) serve(menu func(withoutTray context.Context)) {
+	ctx, stop := signal.NotifyContext(a.ctx, os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	a.openLinks()
+	a.watchKeys()
+	withoutTray, trayFound := context.WithCancel(ctx)
+	defer trayFound()
+	if !*noTray {
+		a.running.Go(func() {
+			// At login, the desktop's panel may start later.
+			for !hasTray() {
+				if !sleep(ctx, trayCheckInterval) {
+					return
+				}
+			}
+			trayFound()
+			a.showTray()
+		})
+	}
+	go menu(withoutTray)
+	<-ctx.Done()
+}
+
+func (a *app) runInBackground() error {
 	if len(a.config.Servers) == 0 || !a.input.hasKeys() {
 		return errors.New("setup isn't finished. Start Hearth Companion once without --background")
 	}
-	if a.loadTokens() == 0 {
+	if a.loadTokens(console{}) == 0 {
 		return errors.New("no token is readable. Unlock your keyring, or pass the passphrase on standard input")
 	}
-	return a.relay(context.Background())
+	a.serve(func(context.Context) {})
+	return a.keysProblem.get()
 }
 
-func (a app) runMenu() error {
-	a.loadTokens()
-	for len(a.config.Servers) == 0 {
-		if err := a.addServer(); err != nil {
-			return err
-		}
+func (a *app) runOnDesktop() error {
+	isFirstRun := len(a.config.Servers) == 0
+	if err := a.setUp(dialogs{}); err != nil {
+		return err
 	}
-	if !a.input.hasKeys() {
-		if err := a.input.chooseKeys(); err != nil {
-			return err
+	a.serve(func(withoutTray context.Context) {
+		if sleep(withoutTray, time.Second) {
+			a.showWindow(withoutTray)
+		} else if isFirstRun {
+			dialogs{}.tell("Hearth Companion is running. Its tray icon has the settings, such as game status.")
 		}
-	}
+	})
+	return nil
+}
+
+// showWindow stands in for the tray on desktops without one. Closing the window quits.
+func (a *app) showWindow(ctx context.Context) {
 	for {
-		ctx, stop := context.WithCancel(context.Background())
-		var running sync.WaitGroup
-		running.Go(func() {
-			if err := a.relay(ctx); err != nil {
-				report("The keys stopped working: %v. Restart Hearth Companion.", err)
+		err := a.browse(ctx, dialogs{}, chooseInDialog, "Leave this window open while you play.")
+		if ctx.Err() != nil || errors.Is(err, errNoDialogs) {
+			return
+		} else if err != nil {
+			a.quit()
+			return
+		}
+	}
+}
+
+func (a *app) runInTerminal() error {
+	if err := a.setUp(console{}); err != nil {
+		return err
+	}
+	a.serve(func(context.Context) {
+		defer a.quit()
+		for {
+			answer, err := console{}.ask("Leave this window open while you play. To change something, type a command and press Enter:\n" +
+				"  keys    choose other keys\n  add     pair with a server\n  remove  forget a server\n" +
+				"  menu    game status, stream sound and autostart\n  quit\n")
+			if err != nil {
+				return
 			}
-		})
-		command := a.readCommand()
-		stop()
-		running.Wait()
-		if command == nil {
-			return nil
+			switch strings.ToLower(answer) {
+			case "keys":
+				perform(console{}, a.exclusive(a.chooseKeys))
+			case "add":
+				perform(console{}, a.exclusive(a.addServer))
+			case "remove":
+				perform(console{}, a.exclusive(a.chooseServerToRemove))
+			case "menu":
+				_ = a.browse(a.ctx, console{}, console{}.choose, "What do you want to change?")
+			case "quit":
+				return
+			}
 		}
-		if err := command(); err != nil {
-			return err
-		}
-	}
-}
-
-// readCommand returns nil to quit. It skips other input, so that a stray Enter doesn't interrupt the keys.
-func (a app) readCommand() func() error {
-	commands := map[string]func() error{"add": a.addServer, "remove": a.removeServer, "keys": a.input.chooseKeys, "quit": nil}
-	for {
-		answer, err := prompt("\nLeave this window open while you play. To change something, type a command and press Enter:\n" +
-			"  keys    choose other keys\n  add     pair with a server\n  remove  forget a server\n  quit\n")
-		if command, known := commands[strings.ToLower(answer)]; known || err != nil {
-			return command
-		}
-	}
-}
-
-func (a app) addServer() error {
-	link, err := prompt("\nIn Hearth, open Settings > Voice and video, and choose \"Pair a remote\".\n" +
-		"Paste the pairing link here and press Enter:")
-	if err != nil {
-		return errors.New("no pairing link was entered. Start Hearth Companion in a terminal")
-	}
-	if link == "" {
-		return nil
-	}
-	server, err := pair(link)
-	if err != nil {
-		fmt.Println("Pairing failed:", err)
-		return nil
-	}
-	fmt.Println("Paired with", server.Origin)
-	if strings.HasPrefix(server.Origin, "http:") {
-		fmt.Println("This server doesn't use HTTPS, so others on the network could read the token.")
-	}
-	if err := a.tokens.store(&server); err != nil {
-		return fmt.Errorf("%w, so it wasn't saved. Pair again", err)
-	}
-	a.config.remove(server.Origin)
-	a.config.Servers = append(a.config.Servers, server)
-	return a.config.save()
-}
-
-func (a app) removeServer() error {
-	for i, server := range a.config.Servers {
-		fmt.Printf("  %d  %s\n", i+1, server.Origin)
-	}
-	answer, _ := prompt("Type the server's number and press Enter:")
-	number, err := strconv.Atoi(answer)
-	if err != nil || number < 1 || number > len(a.config.Servers) {
-		fmt.Println("Nothing was removed.")
-		return nil
-	}
-	a.config.remove(a.config.Servers[number-1].Origin)
-	fmt.Println("Removed. Also remove this remote in Hearth's voice settings.")
-	return a.config.save()
+	})
+	return nil
 }

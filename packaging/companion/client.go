@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -17,6 +18,7 @@ const (
 	requestTimeout   = 10 * time.Second
 	maxResponseBytes = 64 << 10
 
+	missingAccess      = 50001
 	unknownVoiceRemote = 990050
 	invalidPairingCode = 990051
 )
@@ -29,14 +31,17 @@ type apiError struct {
 
 func (e apiError) Error() string {
 	switch {
-	case e.Code == unknownVoiceRemote:
-		return `no longer paired. Type "add" to pair again`
 	case e.Code == invalidPairingCode:
 		return "the link has expired or was already used. Create a new one"
 	case e.status == http.StatusTooManyRequests:
 		return "too many requests. Wait a minute"
 	}
 	return fmt.Sprintf("the server responded with status %d", e.status)
+}
+
+func hasCode(err error, code int) bool {
+	var rejection apiError
+	return errors.As(err, &rejection) && rejection.Code == code
 }
 
 type client struct {
@@ -75,7 +80,7 @@ func (c client) post(path string, body map[string]any, result any) error {
 	if err != nil {
 		return err
 	}
-	if data, err = readResponse(response); err != nil {
+	if data, err = readResponse(response); err != nil || result == nil {
 		return err
 	}
 	return json.Unmarshal(data, result)
@@ -84,7 +89,7 @@ func (c client) post(path string, body map[string]any, result any) error {
 func readResponse(response *http.Response) ([]byte, error) {
 	defer response.Body.Close()
 	data, err := io.ReadAll(io.LimitReader(response.Body, maxResponseBytes))
-	if response.StatusCode != http.StatusOK {
+	if response.StatusCode != http.StatusOK && response.StatusCode != http.StatusNoContent {
 		failure := apiError{status: response.StatusCode}
 		_ = json.Unmarshal(data, &failure) // A proxy's error page has no code.
 		return nil, failure

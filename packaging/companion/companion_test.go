@@ -47,6 +47,7 @@ func watchInput(t *testing.T, source input) chan keyEvent {
 // A sentSignal stalls until the test responds.
 type sentSignal struct {
 	Action   string
+	Activity activity
 	SentAtMs int64 `json:"sent_at_ms"`
 	respond  func(status int, body string)
 }
@@ -159,7 +160,7 @@ func TestChoosingKeysSkipsHeldAndConflictingOnes(t *testing.T) {
 		keys <- down
 	}
 	path := filepath.Join(t.TempDir(), "config.json")
-	check(t, poller{keys, &config{path: path}}.chooseKeys())
+	check(t, poller{keys, &config{path: path}}.chooseKeys(console{}))
 	saved, err := loadConfig(path)
 	check(t, err)
 	equal(t, fmt.Sprint(saved.Keys), "map[deafen:[] mute:[2 3] talk:[1]]")

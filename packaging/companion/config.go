@@ -17,6 +17,7 @@ type server struct {
 	// Either KeyringID or EncryptedToken is set.
 	KeyringID      string          `json:"keyring_id,omitempty"`
 	EncryptedToken *encryptedToken `json:"encrypted_token,omitempty"`
+	GameStatus     bool            `json:"game_status,omitempty"`
 	// token is never saved, and is empty until it's loaded.
 	token string
 }
@@ -24,7 +25,9 @@ type server struct {
 type config struct {
 	Servers []server         `json:"servers"`
 	Keys    map[action][]key `json:"keys"`
-	path    string
+	// GameNames has the names that the user gave to games, by client ID.
+	GameNames map[string]string `json:"game_names,omitempty"`
+	path      string
 }
 
 func loadConfig(path string) (*config, error) {

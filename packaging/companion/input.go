@@ -25,7 +25,7 @@ type keyEvent struct {
 type input interface {
 	hasKeys() bool
 	// chooseKeys asks the user for keys, and saves them.
-	chooseKeys() error
+	chooseKeys(ui) error
 	// watch emits each change until ctx ends, which is not an error.
 	watch(ctx context.Context, emit func(keyEvent)) error
 }

@@ -29,12 +29,12 @@ func pair(link string) (server, error) {
 			return server{}, err
 		}
 	}
-	name := "Hearth Companion"
+	name := title
 	if host, err := os.Hostname(); err == nil {
 		name = fmt.Sprintf("%s (%.40s)", name, host)
 	}
 	var result struct{ Token string }
-	body := map[string]any{"code": values.Get("code"), "name": name}
+	body := map[string]any{"code": values.Get("code"), "name": name, "sets_activity": true}
 	err = newClient(paired.Origin, paired.CA).post("/voice/remotes", body, &result)
 	if err == nil && result.Token == "" {
 		err = errors.New("the response has no token. Check that the link points to a Hearth server")

@@ -66,36 +66,39 @@ func without(keys, others []key) []key {
 	return slices.DeleteFunc(slices.Clone(keys), func(k key) bool { return slices.Contains(others, k) })
 }
 
-func (p poller) chooseKeys() error {
+func (p poller) chooseKeys(ui ui) error {
 	defer hideTyping()()
+	hint := ""
 	chosen := map[action][]key{}
 	for remaining := actions; len(remaining) > 0; {
-		combination, err := p.capture(labels[remaining[0]])
+		combination, err := p.capture(ui, hint+labels[remaining[0]]+": press a key, a combination or a mouse button. Esc skips.")
 		if err != nil {
 			return err
 		}
 		if slices.ContainsFunc(actions, func(other action) bool {
 			return includes(combination, chosen[other]) || includes(chosen[other], combination)
 		}) {
-			fmt.Println("  That would trigger two actions at once. Choose another key.")
+			hint = "That would trigger two actions at once. Choose another key.\n\n"
 			continue
 		}
-		fmt.Println(" ", p.describe(combination))
+		hint = labels[remaining[0]] + ": " + p.describe(combination) + "\n\n"
 		chosen[remaining[0]], remaining = combination, remaining[1:]
 	}
 	p.config.Keys = chosen
 	return p.config.save()
 }
 
-// capture returns the next combination, or nil for Esc. Nothing else looks at all keys.
-func (p poller) capture(label string) ([]key, error) {
+// capture returns the next combination, or nil for Esc or a closed dialog. Nothing else looks at all keys.
+func (p poller) capture(ui ui, instruction string) ([]key, error) {
 	all := p.keyboard.bindable()
 	// Enter may still be down from the last prompt.
 	stale, err := p.keyboard.pressed(all)
 	if err != nil {
 		return nil, err
 	}
-	fmt.Printf("\n%s: press a key, a combination or a mouse button. Esc skips.\n", label)
+	ctx, hide := context.WithCancel(context.Background())
+	defer hide()
+	dismissed := ui.show(ctx, instruction)
 	var combination []key
 	for ; ; time.Sleep(pollInterval) {
 		down, err := p.keyboard.pressed(all)
@@ -114,6 +117,14 @@ func (p poller) capture(label string) ([]key, error) {
 			return nil, nil
 		} else if len(fresh) == 0 && len(combination) > 0 {
 			return combination, nil
+		}
+		select {
+		case <-dismissed:
+			// A key such as Space closes the dialog, but it still counts.
+			if combination == nil {
+				return nil, nil
+			}
+		default:
 		}
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -63,8 +62,8 @@ func hasPortal() bool {
 // The desktop asks for the keys and stores them.
 func (portal) hasKeys() bool { return true }
 
-func (portal) chooseKeys() error {
-	fmt.Println("On Wayland, change the keys for Hearth Companion in your desktop's shortcut settings.")
+func (portal) chooseKeys(ui ui) error {
+	ui.tell("On Wayland, change the keys for Hearth Companion in your desktop's shortcut settings.")
 	return nil
 }
 
@@ -93,25 +92,6 @@ func (portal) watch(ctx context.Context, emit func(keyEvent)) error {
 		case <-time.After(retryInterval):
 		}
 	}
-}
-
-// installDesktopEntry makes the application ID known, without which newer portals refuse shortcuts.
-func installDesktopEntry() error {
-	program, err := os.Executable()
-	if err != nil {
-		return err
-	}
-	dir := os.Getenv("XDG_DATA_HOME")
-	if dir == "" {
-		dir = filepath.Join(os.Getenv("HOME"), ".local", "share")
-	}
-	dir = filepath.Join(dir, "applications")
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return err
-	}
-	escaped := strings.NewReplacer(`\`, `\\\\`, `"`, `\\"`, "`", "\\\\`", "$", `\\$`, "%", "%%", "\n", `\n`).Replace(program)
-	entry := "[Desktop Entry]\nType=Application\nName=Hearth Companion\nIcon=audio-input-microphone\nTerminal=true\nExec=\"" + escaped + "\"\n"
-	return os.WriteFile(filepath.Join(dir, appID+".desktop"), []byte(entry), 0o644)
 }
 
 func watchPortalSession(ctx context.Context, emit func(keyEvent)) error {

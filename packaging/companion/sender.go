@@ -19,6 +19,8 @@ const (
 	idlePingInterval = 30 * time.Minute
 	// A longer gap between ticks means that the computer has slept, or that its clock was set.
 	maxTickGap = 10 * time.Second
+
+	connected = "connected"
 )
 
 type receipt struct {
@@ -35,6 +37,7 @@ type sender struct {
 	client   client
 	token    string
 	events   chan keyEvent
+	signals  chan string
 	receipts chan receipt
 
 	// The server's clock was serverMs at syncedAt.
@@ -46,14 +49,14 @@ type sender struct {
 	lastKey  time.Time
 	lastTick time.Time
 	nextPing time.Time
-	status   string
+	status   shared[string]
 	revoked  bool
 }
 
 func newSender(client client, token string) *sender {
 	now := time.Now()
 	return &sender{
-		client: client, token: token, events: make(chan keyEvent), receipts: make(chan receipt),
+		client: client, token: token, events: make(chan keyEvent), signals: make(chan string), receipts: make(chan receipt),
 		serverMs: now.UnixMilli(), syncedAt: now, lastKey: now, lastTick: now,
 	}
 }
@@ -74,12 +77,14 @@ func (s *sender) run(ctx context.Context) {
 			case event.action == talk && event.down:
 				s.held = true
 				s.send(ctx, "press")
-			case event.action == talk:
+			case event.action == talk && s.held:
 				s.held = false
 				s.send(ctx, "release")
 			case event.down:
 				s.send(ctx, "toggle_"+string(event.action))
 			}
+		case signal := <-s.signals:
+			s.send(ctx, signal)
 		case <-ticker.C:
 			s.tick(ctx)
 		case result := <-s.receipts:
@@ -146,7 +151,7 @@ func (s *sender) record(result receipt) {
 	switch {
 	case errors.As(result.err, &rejection) && rejection.Code == unknownVoiceRemote:
 		s.revoked = true
-		s.setStatus(rejection.Error(), "")
+		s.setStatus("no longer paired", ". Pair again")
 	case result.err != nil:
 		if rejection.status == 0 {
 			s.client.http.CloseIdleConnections() // After a network change, they are dead too.
@@ -161,7 +166,7 @@ func (s *sender) record(result receipt) {
 			s.lastSentMs = 0
 		}
 		if result.OnTime || result.signal == "ping" {
-			s.setStatus("connected", "")
+			s.setStatus(connected, "")
 		} else {
 			s.setStatus("a key press arrived too late", "")
 		}
@@ -169,8 +174,7 @@ func (s *sender) record(result receipt) {
 }
 
 func (s *sender) setStatus(status, detail string) {
-	if status != s.status {
-		s.status = status
+	if s.status.set(status) != status {
 		report("%s: %s%s.", s.client.origin, status, detail)
 	}
 }

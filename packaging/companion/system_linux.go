@@ -1,4 +1,4 @@
-// The Linux desktop: its source of keys, terminals and file locks.
+// The Linux desktop: its source of keys, terminals, the tray and file locks.
 
 package main
 
@@ -7,7 +7,9 @@ import (
 	"os"
 	"os/exec"
 	"slices"
+	"strings"
 
+	"github.com/godbus/dbus/v5"
 	"golang.org/x/sys/unix"
 )
 
@@ -30,14 +32,25 @@ func openInput(settings *config, forceX11 bool) (input, error) {
 	return poller{keyboard, settings}, nil
 }
 
-// ensureTerminal restarts the program in a terminal if a file manager has started it without one.
-func ensureTerminal() {
+func prepareProcess() {
+	if os.Getenv(helperVariable) != "" {
+		runHelper()
+		os.Exit(0)
+	}
+}
+
+// openTerminal reports whether to use the text menu. A desktop starts programs without any input.
+// If it can't show dialogs either, the program restarts in a terminal.
+func openTerminal(isForced bool) bool {
 	const marker = "HEARTH_COMPANION_RESTARTED"
 	in, _ := os.Stdin.Stat()
 	null, _ := os.Stat(os.DevNull)
+	if !os.SameFile(in, null) {
+		return true
+	}
 	program, err := os.Executable()
-	if err != nil || !os.SameFile(in, null) || os.Getenv(marker) != "" {
-		return
+	if err != nil || os.Getenv(marker) != "" || (hasDialogs() && !isForced) {
+		return false
 	}
 	for _, terminal := range terminals {
 		if path, err := exec.LookPath(terminal[0]); err == nil {
@@ -45,6 +58,35 @@ func ensureTerminal() {
 			_ = unix.Exec(path, slices.Concat(terminal, []string{program}, os.Args[1:]), append(os.Environ(), marker+"=1"))
 		}
 	}
+	return false
+}
+
+// hasTray reports whether a panel shows tray icons. GNOME needs an extension for them.
+func hasTray() bool {
+	conn, err := dbus.SessionBusPrivateNoAutoStartup()
+	if err != nil {
+		return false
+	}
+	defer conn.Close()
+	if conn.Auth(nil) != nil || conn.Hello() != nil {
+		return false
+	}
+	var found bool
+	err = conn.BusObject().Call(busName+".NameHasOwner", 0, "org.kde.StatusNotifierWatcher").Store(&found)
+	return err == nil && found
+}
+
+func trayIconFormat(png []byte) []byte { return png }
+
+func escapeMnemonics(label string) string { return strings.ReplaceAll(label, "_", "__") }
+
+func openURL(url string) error {
+	opener := exec.Command("xdg-open", url)
+	if err := opener.Start(); err != nil {
+		return fmt.Errorf("can't start a browser (%w)", err)
+	}
+	go opener.Wait()
+	return nil
 }
 
 // hideTyping turns off the echo. The returned function restores it, and discards unread input.

@@ -54,8 +54,6 @@ func (t *tokenStore) store(s *server) error {
 		s.KeyringID = id
 		return nil
 	}
-	fmt.Println("\nNo unlocked keyring was found, so the token will be encrypted with a passphrase that you enter at each start.\n" +
-		"To avoid that, set up a keyring such as GNOME Keyring, KWallet or KeePassXC, and pair again.")
 	if err := t.choosePassphrase(); err != nil {
 		return err
 	}
@@ -71,15 +69,17 @@ func (t *tokenStore) store(s *server) error {
 }
 
 func (t *tokenStore) choosePassphrase() error {
+	hint := "No unlocked keyring was found, so a passphrase will protect the token.\n" +
+		"You enter it at each start. To avoid that, set up a keyring such as\nGNOME Keyring, KWallet or KeePassXC, and pair again.\n"
 	for t.passphrase == "" {
-		chosen, err := t.prompt("Choose a passphrase (typing is hidden):")
+		chosen, err := t.prompt(hint + "\nChoose a passphrase:")
 		if err != nil {
 			return errNoPassphrase
 		}
 		if utf8.RuneCountInString(chosen) < minPassphraseLength {
-			fmt.Printf("Use at least %d characters.\n", minPassphraseLength)
+			hint = fmt.Sprintf("Use at least %d characters.", minPassphraseLength)
 		} else if repeated, _ := t.prompt("Repeat the passphrase:"); repeated != chosen {
-			fmt.Println("The passphrases don't match.")
+			hint = "The passphrases don't match."
 		} else {
 			t.passphrase = chosen
 		}
@@ -100,8 +100,8 @@ func (t *tokenStore) load(s server) (string, error) {
 			return token, nil
 		}
 	}
-	for {
-		passphrase, _ := t.prompt("Enter the passphrase for " + s.Origin + ", or nothing to skip this server:")
+	for hint := ""; ; hint = "Wrong passphrase.\n" {
+		passphrase, _ := t.prompt(hint + "Enter the passphrase for " + s.Origin + ", or nothing to skip this server:")
 		if passphrase == "" {
 			return "", errNoPassphrase
 		}
@@ -109,7 +109,6 @@ func (t *tokenStore) load(s server) (string, error) {
 			t.passphrase = passphrase
 			return token, nil
 		}
-		fmt.Println("Wrong passphrase.")
 	}
 }
 

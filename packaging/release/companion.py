@@ -1,4 +1,4 @@
-"""Builds the push-to-talk companion. It runs on players' computers, so no package includes it."""
+"""Builds Hearth Companion. It runs on players' computers, so no package includes it."""
 
 from collections.abc import Iterable
 from pathlib import Path
@@ -17,6 +17,8 @@ def write(version: str, out: Path, platforms: Iterable[str] = PLATFORMS) -> None
     modules: dict[str, str] = {}
     for platform in platforms:
         file, flags = out / FILES[platform], f"-ldflags=-s -w -X main.version={version}"
+        if platform.startswith("windows"):
+            flags += " -H=windowsgui"  # A double-click then opens no console.
         _go(platform, "build", flags, "-o", file)
         if file.stat().st_size >= MAX_BYTES:
             raise BuildError(f"{file.name} exceeds {MAX_BYTES} bytes. Check new dependencies.")

@@ -16,6 +16,7 @@ from hearth.actions.users.auth.typed_codes import generate_typed_code, normalize
 from hearth.core.encryption import keyed_hash
 from hearth.core.errors import (
     INVALID_PAIRING_CODE,
+    MISSING_ACCESS,
     TOO_MANY_VOICE_REMOTES,
     UNKNOWN_VOICE_REMOTE,
     ApiError,
@@ -28,6 +29,8 @@ from hearth.core.serialization import timestamp
 from hearth.core.users.events import VoiceRemoteSignal
 from hearth.core.voice.remote_status import RemoteStatus
 from hearth.core.voice.remotes import (
+    RemoteActivity,
+    RemoteActivityForm,
     RemoteCodeForm,
     RemoteCodeObject,
     RemotePairForm,
@@ -50,6 +53,9 @@ MAX_SIGNAL_AGE_MS = 1500
 REMOTE_RATE = Rate(30, per=1)
 """The limit per remote and route. The one per address is higher, because players share networks."""
 
+ACTIVITY_RATE = Rate(10, per=20)
+"""Each change reaches everybody who sees the user."""
+
 _SILENCING_ACTIONS = frozenset({"release", "mute", "deafen"})
 
 
@@ -68,14 +74,16 @@ def _hash_token(runtime: Runtime, token: str) -> bytes:
     return keyed_hash(runtime.settings.key, "remote token", token.encode())
 
 
-async def _authenticate(scope: PublicScope, token: str, bucket: str) -> VoiceRemote:
+async def _authenticate(
+    scope: PublicScope, token: str, bucket: str, rate: Rate = REMOTE_RATE
+) -> VoiceRemote:
     """Return a token's remote, and charge its rate limit."""
     runtime = scope.runtime
     remote = await runtime.metadata.voice_remote(_hash_token(runtime, token))
     if remote is None:
         raise ApiError(UNKNOWN_VOICE_REMOTE)
     owner = Principal(kind="user", user_id=remote.user_id)
-    count_call(runtime, scope.aggregate, bucket, REMOTE_RATE, owner, remote.id)
+    count_call(runtime, scope.aggregate, bucket, rate, owner, remote.id)
     return remote
 
 
@@ -88,6 +96,7 @@ async def load_voice_remotes(runtime: Runtime, user_id: int) -> list[VoiceRemote
             created_at=timestamp(remote.created_at_ms),
             auth_session_id_hash=session_id_hash(remote.login),
             mobile=remote.mobile,
+            sets_activity=remote.sets_activity,
         )
         for remote in await runtime.metadata.voice_remotes(user_id)
         if remote.is_paired
@@ -140,6 +149,7 @@ async def pair_voice_remote(scope: PublicScope, body: RemotePairForm) -> RemoteT
         hash=_hash_token(runtime, token),
         name=body.name,
         mobile=body.mobile,
+        sets_activity=body.sets_activity,
         expires_at_ms=None,
     )
     try:
@@ -156,7 +166,11 @@ async def delete_voice_remote(scope: HumanScope, remote_id: int) -> None:
     revoked = [remote for remote in remotes if remote.id == remote_id]
     if not revoked:
         raise ApiError(UNKNOWN_VOICE_REMOTE)
-    await scope.runtime.write([], revoked)
+    runtime = scope.runtime
+    await runtime.write([], revoked)
+    (remote,) = revoked
+    if remote.sets_activity:
+        _report_activity(runtime, remote, None)
 
 
 # On a crash: only state in memory is lost.
@@ -177,6 +191,28 @@ async def send_voice_remote_signal(
         session, at_ms = session_id_hash(remote.login), sent_at_ms if on_time else now_ms
         runtime.notify_user(VoiceRemoteSignal(remote.user_id, remote.id, session, action, at_ms))
     return RemoteReceiptObject(time_ms=now_ms, on_time=on_time)
+
+
+@operation("POST", "/voice/remote-activity", rate=Rate(200, per=1), any_leader=True, extension=True)
+async def set_voice_remote_activity(scope: PublicScope, body: RemoteActivityForm) -> None:
+    """Show a game in the user's presence with a remote's token. Repeat it every 10 seconds."""
+    remote = await _authenticate(scope, body.token, "voice_remote_activity", ACTIVITY_RATE)
+    if not remote.sets_activity:
+        raise ApiError(MISSING_ACCESS)
+    _report_activity(scope.runtime, remote, body.activity)
+
+
+# On a crash: only state in memory is lost.
+def _report_activity(
+    runtime: Runtime, remote: VoiceRemote, activity: RemoteActivity | None
+) -> None:
+    # The user's pages add it to their own presence, so it never shows an invisible or offline user.
+    session = session_id_hash(remote.login)
+    runtime.notify_user(
+        VoiceRemoteSignal(
+            remote.user_id, remote.id, session, "activity", runtime.wall_ms(), activity
+        )
+    )
 
 
 # On a crash: the step only reads.

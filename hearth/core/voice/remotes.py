@@ -28,6 +28,7 @@ class VoiceRemote(Struct, frozen=True, gc=False, kw_only=True):
     created_at_ms: int
     expires_at_ms: int | None = None
     mobile: bool = False
+    sets_activity: bool = False
 
     @property
     def is_paired(self) -> bool:
@@ -42,6 +43,7 @@ class VoiceRemoteObject(Struct, gc=False, kw_only=True):
     created_at: str
     auth_session_id_hash: str
     mobile: bool
+    sets_activity: bool
 
 
 class RemoteCodeForm(Struct, kw_only=True):
@@ -61,15 +63,19 @@ class RemoteCodeObject(Struct, gc=False, kw_only=True):
 
 
 class RemotePairForm(Struct, kw_only=True):
-    """Request body for pair_voice_remote. `name` and `mobile` are for the device list."""
+    """Request body for pair_voice_remote. `name` and `mobile` are for the device list.
+
+    `sets_activity` asks for the right to set the user's activity, which a remote can't gain later.
+    """
 
     code: Annotated[str, Meta(max_length=32)]
     name: Annotated[str, name_limits(1, 64)]
     mobile: bool = False
+    sets_activity: bool = False
 
 
 class RemoteTokenObject(Struct, gc=False, kw_only=True):
-    """A remote's token, which can only send signals and read the call status."""
+    """A remote's token, which works only on the routes for remotes."""
 
     token: str
 
@@ -90,6 +96,23 @@ class RemoteSignalForm(Struct, kw_only=True):
     token: Annotated[str, Meta(max_length=128)]
     action: RemoteAction
     sent_at_ms: Annotated[int, Meta(ge=0, le=2**53 - 1)] | None = None
+
+
+class RemoteActivity(Struct, frozen=True, gc=False, kw_only=True):
+    """An activity from a program on the user's computer. It has no links, images or buttons."""
+
+    name: Annotated[str, Meta(min_length=1, max_length=128)]
+    type: Literal[0, 2, 3, 5] = 0
+    details: Annotated[str, Meta(max_length=128)] = ""
+    state: Annotated[str, Meta(max_length=128)] = ""
+    started_at_ms: Annotated[int, Meta(ge=0, le=2**53 - 1)] | None = None
+
+
+class RemoteActivityForm(Struct, kw_only=True):
+    """Request body for set_voice_remote_activity. A null `activity` ends the previous one."""
+
+    token: Annotated[str, Meta(max_length=128)]
+    activity: RemoteActivity | None = None
 
 
 class RemoteReceiptObject(Struct, gc=False, kw_only=True):

@@ -1,4 +1,4 @@
-"""Offers the push-to-talk companion for download, from the data directory or from the release."""
+"""Offers the companion for download, from the data directory or from the release."""
 
 from pathlib import Path
 

@@ -9,6 +9,7 @@ import pytest
 from hearth.core.commits import Commit, decode_commit, encode_commit
 from hearth.core.errors import (
     INVALID_PAIRING_CODE,
+    MISSING_ACCESS,
     TOO_MANY_VOICE_REMOTES,
     UNKNOWN_VOICE_REMOTE,
     ApiError,
@@ -26,6 +27,7 @@ from tests.support.actions.app import ANN, AppHarness
 
 SIGNAL = "send_voice_remote_signal"
 STATUS = "get_voice_remote_status"
+ACTIVITY = "set_voice_remote_activity"
 
 
 async def new_code(app: AppHarness, login: str) -> dict[str, str]:
@@ -145,6 +147,27 @@ async def test_the_list_tells_phones_from_other_remotes(app: AppHarness) -> None
     assert {remote["name"]: remote["mobile"] for remote in listed} == {"PC": False, "Phone": True}
 
 
+async def test_only_a_remote_that_asked_when_it_paired_sets_an_activity(app: AppHarness) -> None:
+    dan = await register(app, "dan")
+    game = {"activity": {"name": "Chess", "details": "Move 3"}}
+    earlier = {"token": (await pair(app, dan))["token"]}
+    form = await new_code(app, dan) | {"sets_activity": True}
+    allowed = await call_with_token(app, None, "pair_voice_remote", form)
+    listed = await call_with_token(app, dan, "list_voice_remotes")
+    assert sorted(remote["sets_activity"] for remote in listed) == [False, True]
+    app.take_events()
+
+    await expect_error(app, MISSING_ACCESS, None, ACTIVITY, earlier | game)
+    assert not app.take_events()
+    await call_with_token(app, None, ACTIVITY, allowed | game)
+    assert "VOICE_REMOTE_SIGNAL" in app.take_events()
+
+    # Unpairing ends the game at once.
+    for remote in listed:
+        await call_with_token(app, dan, "delete_voice_remote", remote_id=int(remote["id"]))
+        assert ("VOICE_REMOTE_SIGNAL" in app.take_events()) == remote["sets_activity"]
+
+
 @pytest.mark.parametrize(
     "ending",
     [
@@ -172,6 +195,7 @@ async def test_a_remote_and_an_unused_code_end(app: AppHarness, ending: str) -> 
         await call_with_token(app, dan, ending, {"password": PASSWORD, "new_password": "a new one"})
     await expect_error(app, UNKNOWN_VOICE_REMOTE, None, SIGNAL, press)
     await expect_error(app, UNKNOWN_VOICE_REMOTE, None, STATUS, {"token": press["token"]})
+    await expect_error(app, UNKNOWN_VOICE_REMOTE, None, ACTIVITY, {"token": press["token"]})
     form = {"code": unused["code"], "name": "PC"}
     await expect_error(app, INVALID_PAIRING_CODE, None, "pair_voice_remote", form)
 

@@ -8,13 +8,12 @@ from shutil import copytree
 import pytest
 from playwright.async_api import Browser, expect
 
-from tests.support.companion import build_companion, open_desktop
+from tests.support.companion import PASSPHRASE, build_companion, open_desktop
 from tests.support.e2e.browser import CHROMIUM, LOW_CPU_ARGS, WebUser
 from tests.support.e2e.calls import Speaker, set_mode, shared_code
 from tests.support.harness import Client, Server, reserve_port
 
 SILENT = "tones().length === 0"
-PASSPHRASE = "no keyring here"
 
 THROTTLING_SWITCHES = [
     "--disable-background-timer-throttling",

@@ -11,6 +11,7 @@ export interface Remote {
   created_at: string;
   auth_session_id_hash: string;
   mobile: boolean;
+  sets_activity: boolean;
 }
 
 export interface Pairing {

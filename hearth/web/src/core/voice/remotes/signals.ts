@@ -1,4 +1,5 @@
 // The signals of voice remotes, and how long they keep the microphone open.
+import type { RemoteActivity } from "../../api/schema.ts";
 import type { Id } from "../../api/types.ts";
 
 export type RemoteAction = "press" | "release" | "mute" | "unmute" | "toggle_mute" | "deafen" | "undeafen" | "toggle_deafen" | "ping";
@@ -6,8 +7,9 @@ export type RemoteAction = "press" | "release" | "mute" | "unmute" | "toggle_mut
 export interface RemoteSignal {
   remote_id: Id;
   auth_session_id_hash: string;
-  action: RemoteAction | "report";
+  action: RemoteAction | "report" | "activity";
   sent_at_ms: number;
+  activity?: RemoteActivity;
 }
 
 export interface RemoteStatus {

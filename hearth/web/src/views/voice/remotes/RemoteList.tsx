@@ -1,5 +1,5 @@
 // The account's paired voice remotes, each with a button that revokes it.
-import type { JSX, Resource } from "solid-js";
+import { type JSX, type Resource, Show } from "solid-js";
 import { type Remote, removeRemote } from "../../../actions/voice/remotes/manage.ts";
 import { remotes as text } from "../../../i18n/remotes.ts";
 import { session } from "../../../store/users/session.ts";
@@ -18,6 +18,9 @@ export function RemoteList(props: { found: Resource<Remote[]>; onChange: () => v
           <span class="grow">
             <b>{remote.name}</b>
             <span class="soft small">{remote.auth_session_id_hash === session.authSessionHash ? text.here : text.elsewhere}</span>
+            <Show when={remote.sets_activity}>
+              <span class="soft small">{text.setsActivity}</span>
+            </Show>
           </span>
           <Button kind="quiet" aria-label={text.removeNamed({ name: remote.name })} onClick={() => void attempt(() => removeRemote(remote.id)).then(props.onChange)}>
             {text.remove}
