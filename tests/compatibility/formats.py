@@ -15,7 +15,7 @@ from hearth.core.bots.commands.models import NewCommandObject
 from hearth.core.bots.components.forms import ComponentType
 from hearth.core.bots.interactions.message_metadata import InteractionType
 from hearth.core.bots.interactions.models import CallbackType
-from hearth.core.cluster.nodes import GossipPacket
+from hearth.core.cluster.nodes import GossipPacket, NodeRecord
 from hearth.core.cluster.presence.gossip import PresenceMessage
 from hearth.core.cluster.presence.records import PresenceRecord, RelayNotice
 from hearth.core.cluster.presence.router import RelayBatch
@@ -52,6 +52,7 @@ from hearth.core.threads.forums import ChannelFlag
 from hearth.core.users.presence import PresenceObject
 from hearth.core.users.relationships import RelationshipType
 from hearth.core.users.settings import ReadStateObject
+from hearth.core.webhooks.feeds.models import FeedDocument
 from hearth.net.admin_server import AdminRequest
 from hearth.net.cluster.bus.records import Entry as BusEntry
 from hearth.net.cluster.bus.recovery import Checkpoint as BusCheckpoint
@@ -209,6 +210,7 @@ FORMATS: dict[str, object] = {
     "cluster_tls_request": TlsSyncRequest,
     "cluster_view": ClusterView,
     "link_report": LinkReport,
+    "node_record": NodeRecord,
     "cluster_leader_welcome": Welcome,
     "dce_head": DceHeader,
     "dce_message": DceMessage,
@@ -227,6 +229,7 @@ FORMATS: dict[str, object] = {
     "gateway_sessions": SessionFile,
     "gif_rendition": Rendition,
     "image_banner": WidgetBanner,
+    "image_feed": FeedDocument,
     "image_page": PageMetadata,
     "import_ban": ForeignBan,
     "import_files": _WithFiles,

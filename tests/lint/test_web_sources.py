@@ -74,7 +74,7 @@ def _violations(path: Path, text: str, all_sources: str) -> Iterator[str]:
         yield f"uses {found[0]}"
     # Workers and worklets have no connection from which to learn the server's time.
     has_own_clock = layer == "worker" or path.name.endswith(("serverClock.ts", ".worklet.ts"))
-    has_own_clock |= path.match("voice/gate.ts")
+    has_own_clock |= path.match("voice/gate.ts") or path.match("voice/processor.ts")
     has_own_clock |= path.match("notifications/answer.ts")  # It compares with the worker's time.
     if not has_own_clock and DEVICE_CLOCK.search(text):
         yield "reads the device's clock; use serverNow from core/time/serverClock.ts"

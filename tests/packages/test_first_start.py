@@ -8,7 +8,7 @@ from playwright.async_api import async_playwright
 
 from tests.packages.chroot import Chroot, ChrootServer, Release
 from tests.support.e2e.browser import CHROMIUM, CHROMIUM_ARGS, WebUser
-from tests.support.e2e.calls import MEDIA, Speaker
+from tests.support.e2e.calls import Speaker
 from tests.support.e2e.setup_page import browser_with_ca, set_up_and_chat
 from tests.support.harness import wait_until
 from tests.support.services import pebble as pebbles
@@ -19,8 +19,7 @@ pytestmark = pytest.mark.skipif(not CHROMIUM.exists(), reason=f"there is no {CHR
 
 async def enter_call(person: WebUser, hertz: float) -> Speaker:
     """Give a user a tone as their voice, and let them join the voice channel."""
-    speaker = Speaker(person.page)
-    await speaker.page.evaluate(MEDIA, hertz)
+    speaker = await Speaker.give_tone(person, hertz)
     await speaker.join("Living room")
     return speaker
 

@@ -11,6 +11,7 @@ import pytest
 from hearth import __version__
 from hearth.util.source_commit import COMMIT, COMMIT_FILE
 from tests.packages.chroot import NATIVE, Chroot, ChrootServer, Release, output, require_programs
+from tests.support.monitoring import DASHBOARD_FILE, RULES_FILE
 from tests.support.packages.formats import deb, dpkg, executable, image, use
 from tests.support.variants import rotating
 
@@ -63,4 +64,11 @@ def test_the_source_archive_and_the_wheel_lie_beside_the_packages(release: Relea
         if COMMIT is not None:
             assert wheel.read(COMMIT_FILE).decode() == f"{COMMIT}\n"
     with tarfile.open(release.folder / f"hearth-{__version__}.tar.gz") as archive:
-        assert f"hearth-{__version__}/packaging/release/launcher/start.c" in archive.getnames()
+        for name in "release/launcher/start.c", "helm/Chart.yaml", f"monitoring/{RULES_FILE.name}":
+            assert f"hearth-{__version__}/packaging/{name}" in archive.getnames()
+
+
+def test_the_chart_and_the_monitoring_files_are_signed(release: Release) -> None:
+    for name in f"hearth-{__version__}-chart.tgz", RULES_FILE.name, DASHBOARD_FILE.name:
+        assert name in (release.folder / "SHA256SUMS").read_text()
+        assert (release.folder / f"{name}.minisig").exists()

@@ -12,7 +12,7 @@ from playwright.async_api import async_playwright
 from hearth.net.tls.local_ca import LocalCa
 from tests.packages.chroot import IMAGE, Release
 from tests.support.e2e.browser import WebUser
-from tests.support.e2e.calls import MEDIA, Speaker
+from tests.support.e2e.calls import Speaker
 from tests.support.e2e.setup_page import (
     DOMAIN,
     accept_proposal,
@@ -49,8 +49,7 @@ def read_code(server: Container) -> str:
 
 async def enter_call(user: WebUser, hertz: float, route: str) -> Speaker:
     """Join the voice channel with a tone, and wait until media takes a route."""
-    speaker = Speaker(user.page)
-    await speaker.page.evaluate(MEDIA, hertz)
+    speaker = await Speaker.give_tone(user, hertz)
     await speaker.join("Living room")
     await speaker.until(f"({MEDIA_ROUTE})().then((route) => route === '{route}')")
     return speaker
@@ -82,7 +81,7 @@ async def test_a_nas_serves_calls_at_home_and_outside_while_its_address_changes(
         await owner.log_in("olga")
         # Without hairpin NAT for UDP, the laptop cannot test the public address.
         invite = await create_community(owner, "Clay and Fire", call_test="partial")
-        channel = owner.page.url
+        origin, path = await owner.page.evaluate("[location.origin, location.pathname]")
         async with home.browse(playwright, home.phone) as phone:
             guest = await join(phone, invite, "gus", **DEVICE)
             owner = await enter_call(owner, 440, f"{HOME}:{PORT}/udp")
@@ -94,7 +93,7 @@ async def test_a_nas_serves_calls_at_home_and_outside_while_its_address_changes(
         home.set_public_address(NEXT_WAN)
         await wait_until_advertised(outside, NEXT_WAN)
         async with home.browse(playwright, home.phone) as phone:
-            guest = await WebUser.open(phone, server, "gus", url=channel, **DEVICE)
+            guest = await WebUser.open(phone, server, "gus", url=origin, path=path, **DEVICE)
             guest = await enter_call(guest, 660, f"{NEXT_WAN}:{PORT}/udp")
             await owner.hears(660)
             await guest.hears(440)

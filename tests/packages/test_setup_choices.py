@@ -16,7 +16,8 @@ INSTALLATIONS = {"From source": None, "Standalone executable": executable, "Debi
 
 def test_the_manual_lists_no_other_method() -> None:
     methods = re.findall(r"^\| \[(.*?)\]", (ROOT / "docs/install/index.md").read_text(), re.M)
-    assert {*methods} == {*INSTALLATIONS, "Docker"}  # See test_dockerfile.py.
+    tested_elsewhere = {"Docker", "Kubernetes"}  # See test_dockerfile.py and test_kubernetes.py.
+    assert {*methods} == {*INSTALLATIONS, *tested_elsewhere}
 
 
 @pytest.mark.parametrize("method", variants(*INSTALLATIONS))

@@ -16,6 +16,7 @@ OPERATIONS_LEFT_OUT = {
         get_webhook_by_token update_webhook_by_token delete_webhook_by_token get_webhook_message
         update_webhook_message delete_webhook_message get_original_webhook_message
         update_original_webhook_message delete_original_webhook_message""",
+    "For the companion, which sees the games.": "set_voice_remote_activity",
     "For OAuth2 applications.": """
         create_oauth2_token revoke_oauth2_token get_my_oauth2_authorization get_public_keys
         get_openid_connect_userinfo add_guild_member""",
@@ -34,6 +35,7 @@ OPERATIONS_LEFT_OUT = {
     "The gateway is at the page's own origin.": "get_gateway",
     "Only other clients read this state.": """
         get_proto_settings update_proto_settings ack_pins delete_ack""",
+    "The client uses ack_bulk, which it can undo.": "ack_guild",
     "It has no effect, because the server places calls.": "update_call",
     "To change who can accept an invite, revoke it and create another.": """
         get_invite_target_users get_invite_target_users_job_status update_invite_target_users
@@ -47,7 +49,6 @@ EQUIVALENTS = {
     "create_pin": "deprecated_create_pin",
     "delete_guild": "delete_guild_by_post",
     "delete_pin": "deprecated_delete_pin",
-    "delete_recent_messages": "bulk_delete_messages",
     "get_ways_in": "list_passkeys",
     "list_guild_bots": "list_guild_integrations",
     "list_guild_voice_regions": "list_voice_regions",
@@ -56,7 +57,7 @@ EQUIVALENTS = {
     "move_guild_role": "bulk_update_guild_roles",
     "start_passkey_login": "start_passkey_autofill",
     "thread_search": "list_public_archived_threads list_private_archived_threads "
-    "list_my_private_archived_threads",
+    "list_my_private_archived_threads get_active_guild_threads",
     "update_my_guild_member": "update_my_nick",
     "update_my_user": "update_my_profile",
     "update_notification_settings": "update_all_notification_settings",
@@ -92,6 +93,7 @@ FIELD_SOURCES = {
     "views/bots/applications/General.tsx": "update_application",
     "views/bots/applications/Install.tsx": "update_application",
     "views/bots/applications/OAuth.tsx": "update_application",
+    "views/guilds/automations/FeedDialog.tsx": "create_feed update_feed",
     "views/imports/Checked.tsx": "steer_import",
     "views/moderation/Members.tsx": "find_guild_members",
 }
@@ -116,9 +118,11 @@ FIELDS_LEFT_OUT = {
         "add_group_dm_user": "access_token nick",
         "list_application_commands list_guild_application_commands": "with_localizations",
     },
+    "For the companion, which sees the games.": {"pair_voice_remote": "sets_activity"},
     "The client does the same through another field or operation.": {
         "create_dm": "recipient_id",
         "login": "email",
+        "search_guild_members": "match_part",
         "update_user_settings": "locale_confirmed favorite_channels",
         "create_message schedule_message": "attachments.is_spoiler",
         "create_thread": "message.attachments.is_spoiler",
@@ -144,6 +148,7 @@ FIELDS_LEFT_OUT = {
         "list_prunable_members": "order",
         "update_application": "event_webhooks_status",
         "create_interaction": "data.attachments",
+        "put_role_menu": "options.emoji.animated options.emoji.name",
         "put_guilds_onboarding": "prompts.type prompts.options.emoji_animated",
         "put_guild_new_member_welcome": """
             new_member_actions.action_type resource_channels.action_type""",
@@ -194,6 +199,7 @@ FIELDS_LEFT_OUT = {
 ITEM_REMOVERS = {
     "parts/bots/commands/CommandLimits.tsx": """
         set_guild_application_command_permissions:permissions""",
+    "parts/community/roles/RoleMenuDialog.tsx": "put_role_menu:options",
     "parts/guilds/channels/Overwrites.tsx": "update_channel:permission_overwrites",
     "parts/guilds/RailMenu.tsx": "update_user_settings:guild_folders",
     "parts/messages/editor/EditedFiles.tsx": "update_message:attachments",

@@ -6,6 +6,7 @@ from bisect import bisect_left, bisect_right, insort
 from collections import defaultdict
 from collections.abc import AsyncGenerator, AsyncIterator, Callable, Collection, Iterable, Sequence
 from contextlib import asynccontextmanager, suppress
+from contextvars import Context
 from itertools import groupby
 
 from hearth.core.cluster.partitions import PartitionGrant, partition_of
@@ -123,7 +124,8 @@ class MemoryLog:
         if replaces:
             self._pending[entry.channel_id, entry.id] = entry
         if not self._queue:
-            asyncio.get_running_loop().call_soon(self._commit)
+            # Like a real log's writer, this doesn't run in the context of a caller.
+            asyncio.get_running_loop().call_soon(self._commit, context=Context())
         self._queue.append(entry)
 
     def require_space(self) -> None:
@@ -134,6 +136,9 @@ class MemoryLog:
         """Do nothing: there is no pause between batches."""
 
     async def open_aggregate(self, aggregate_id: int, channel_ids: Iterable[int] = ()) -> None:
+        """Do nothing: this log has all channels."""
+
+    def open_new_dm(self, channel_id: int) -> None:
         """Do nothing: this log has all channels."""
 
     def close_aggregate(self, aggregate_id: int) -> None:
@@ -233,6 +238,9 @@ class MemoryLog:
     def last_pin_ms(self, channel_id: int) -> int | None:
         pins = self.pins_nowait(channel_id)
         return pins[0][0] if pins else None
+
+    def may_have_nonce(self, key: bytes, above_id: int) -> bool:
+        return self.data.nonces.get(key, (0, 0))[0] > above_id
 
     def find_nonce(self, key: bytes, wall_ms: int) -> int | None:
         id, expires_ms = self.data.nonces.get(key, (0, 0))
@@ -425,6 +433,9 @@ class PartitionedMemoryLog(MemoryLog):
             self._loaded.update(
                 i for i, id in self.data.aggregate_ids.items() if id == aggregate_id
             )
+
+    def open_new_dm(self, channel_id: int) -> None:
+        self._aggregates.add(channel_id)
 
     def close_aggregate(self, aggregate_id: int) -> None:
         self._aggregates.discard(aggregate_id)

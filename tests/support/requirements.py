@@ -15,6 +15,8 @@ import pytest
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "hearth"
 """Programs that packaging/test-deps.sh installs without root."""
 
+HELM_DIR = CACHE / "helm-4.2.0/bin"
+
 UNSUPPORTED = "not available here: "
 
 FAST_PROGRAMS = {"make", "openssl", "sh"}

@@ -24,6 +24,7 @@ REAL_TIME = (
     "tests/e2e/client/test_firefox.py",
     "tests/e2e/cluster/test_rolling_upgrade.py",
     "tests/e2e/voice/",
+    "tests/integration/cluster/test_round_trips.py",
     "tests/integration/storage/test_cassandra_ring.py",
     "tests/sfu/test_browsers.py",
     "tests/sfu/test_networks.py",

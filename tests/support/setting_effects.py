@@ -61,7 +61,9 @@ SETTINGS = {
     ),
     "update_user_settings": Effects(
         "custom_status status guild_folders guild_checklists gif_consent locale_confirmed locale "
-        "restricted_guilds default_guilds_restricted friend_source_flags favorite_channels",
+        "last_channel_id "
+        "restricted_guilds default_guilds_restricted friend_source_flags favorite_channels "
+        "favorite_emojis",
         {
             UNSCANNED: "explicit_content_filter",
             NO_FEATURE: "allow_accessibility_detection contact_sync_enabled disable_games_tab "
@@ -81,7 +83,7 @@ SETTINGS = {
         {NO_FEATURE: "notify_highlights", OTHER_CLIENTS: "flags"},
     ),
     "update_notification_preferences": Effects(
-        "keywords delay_s quiet_hours time_zone allowed_user_ids show_text mail"
+        "keywords delay_s quiet_hours time_zone allowed_user_ids show_text mail automatic_time_zone"
     ),
 }
 

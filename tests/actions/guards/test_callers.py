@@ -38,10 +38,10 @@ ADMITTED = {
     "user bot system": "ApplicationScope GuildApplicationScope",
     "user operator system": "CommandManagerScope",
     "user bot operator system": "GuildScope ChannelScope MessageScope InviteScope"
-    " InviteManagerScope LeaveGuildScope ModeratorScope WebhookScope",
+    " InviteManagerScope LeaveGuildScope MessageReportScope ModeratorScope WebhookScope",
     "operator": "OperatorScope OperatorGuildScope",
     "system": "SystemScope SystemUserScope SystemAggregateScope GuildLeaderScope CopyScope"
-    " NodeScope",
+    " NodeScope FeedScope SystemGuildScope",
     "": "BearerScope ArchiveScope",  # The channel is not published.
 }
 """The scopes that admit each set of callers. The user owns the guild and the bot."""
@@ -53,7 +53,7 @@ SYSTEM_ONLY = (
     "erase_actions", "erase_deletions", "expire_messages", "expire_thread", "finish_restoring",
     "finish_restoring_threads", "judge_newcomers", "list_role_member_ids", "show_user",
     "erase_action_batch", "refresh_members", "restore_members", "resume_undo",
-    "resume_queue_decision",
+    "resume_queue_decision", "delete_abandoned_channel",
     "summarize_missed", "sweep_authors", "sweep_banned", "sweep_thread", "time_out_caught",
 )  # fmt: skip
 """Operations whose scope admits members, but that only jobs may call."""

@@ -151,13 +151,6 @@ EXTRA_KINDS = {"webhook_code": webhook_code}
         fail("users.mentions:dispatch", OUTAGE),
     ),
     rejects(
-        "SHUTTING_DOWN",
-        Request(
-            "ack_bulk", {"read_states": [{"channel_id": "{channel}", "message_id": "{message}"}]}
-        ),
-        fail("users.read_states:dispatch", OUTAGE),
-    ),
-    rejects(
         "INTERNAL",
         Request("delete_message_as_operator", {"channel": "{channel}", "message": "{message}"}),
         fail("messages.delete:remove_message", FAULT),

@@ -433,7 +433,7 @@ def write_sizes(monkeypatch):
     monkeypatch.setattr(consumers, "MARKER_BATCH_SIZE", ROW_BATCH_SIZE)
     sizes, write = [], Database.write
 
-    async def count(database, fn):
+    async def count(database, fn, **options):
         def counted(connection):
             if not isinstance(connection, SqliteConnection):  # PostgreSQL has no such counter.
                 sizes.append(0)
@@ -443,7 +443,7 @@ def write_sizes(monkeypatch):
             sizes.append(connection.one("SELECT total_changes()")[0] - before)
             return result
 
-        return await write(database, counted)
+        return await write(database, counted, **options)
 
     monkeypatch.setattr(Database, "write", count)
     return sizes

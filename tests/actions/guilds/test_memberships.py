@@ -5,6 +5,7 @@ from typing import Any
 import pytest
 from msgspec.structs import asdict
 
+from hearth.actions.guilds import memberships
 from hearth.actions.moderation.undo import commit
 from hearth.actions.users.auth.sso_groups import MemberSync, sync_sso_member
 from hearth.core.errors import BANNED, ApiError
@@ -124,3 +125,15 @@ async def test_sanctions_outlast_a_membership(app: AppHarness, path: str) -> Non
         await join(app, path)
     assert caught.value.error is BANNED
     assert user_id not in (await app.snapshot()).members
+
+
+async def test_a_timeout_is_found_behind_newer_audit_entries(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(memberships, "AUDIT_PAGE_SIZE", 1)
+    until_ms = app.leader.wall_ms() + 3_600_000
+    for change in {"communication_disabled_until": timestamp(until_ms)}, {"nick": "Bobby"}:
+        await call_in_guild(app, "update_guild_member", ANN, change, user_id=BOB)
+    await call_in_guild(app, "delete_guild_member", user_id=BOB)
+    await join(app, "invite")
+    assert (await app.snapshot()).members[BOB].communication_disabled_until_ms == until_ms

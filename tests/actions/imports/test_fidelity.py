@@ -3,6 +3,7 @@
 from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
+from zipfile import ZipFile
 
 import pytest
 
@@ -193,6 +194,29 @@ async def test_an_export_carries_no_consent_to_publish(move: ImportEnv, tmp_path
     move.runtime.imports.open_source = open_export
     await move.whole(kind="hearth", path=path)
     assert await state() == ([], "Hi", None)
+
+
+@single_process
+async def test_an_export_carries_feeds_but_no_secret_url(move: ImportEnv, tmp_path: Path) -> None:
+    async def open_export(wish: SourceSpec) -> ImportSource:
+        return HearthExportSource(ImportArchive(Path(wish.path)))
+
+    await run_import(move)
+    call, move.runtime.settings.data = move.app.call, tmp_path
+    feed = {"name": "News", "url": "https://kiln.example/feed", "role_id": str(ROLE)}
+    await call("create_feed", move.owner, feed, channel_id=NEWS)
+    paid = {"name": "Paid", "url": "https://kiln.example/feed?auth=hunter2"}
+    await call("create_feed", move.owner, paid, channel_id=NEWS)
+    path = (await run_admin(move.app, "export_guild", guild=str(OLD)))["path"]
+    with ZipFile(path) as archive:
+        assert b"hunter2" not in archive.read("guild.json")
+    await call("delete_guild", move.owner, guild_id=OLD)
+    await move.rested()
+    move.runtime.imports.open_source = open_export
+    for _ in range(2):
+        assert losses(await move.whole(kind="hearth", path=path))["feed_left_out"] == 1
+    (imported,) = await call("list_guild_feeds", move.owner, guild_id=OLD)
+    assert imported | feed | {"channel_id": str(NEWS)} == imported
 
 
 async def test_denials_come_with_a_claim_and_grants_with_the_roles(move: ImportEnv) -> None:

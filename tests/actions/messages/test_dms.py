@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from hearth.actions.messages.consumers import unread
+from hearth.actions.messages.dm_access import open_dm_for
 from hearth.core.errors import (
     CANNOT_MESSAGE_USER,
     INVALID_FORM,
@@ -93,6 +94,14 @@ async def test_opening_a_dm_simultaneously_creates_one_channel(app: AppHarness):
     ids = await asyncio.gather(*(dm(app, *pair) for pair in [(ANN, BOB), (BOB, ANN)] * 3))
     assert len(set(ids)) == 1
     assert told(app).count(("CHANNEL_CREATE", ANN)) == 1
+
+
+async def test_a_late_announcement_does_not_show_a_closed_dm(app: AppHarness):
+    channel = await dm(app, ANN, BOB)
+    await app.call("delete_channel", ANN, channel_id=channel)
+    app.commits.clear()
+    await open_dm_for(app.leader, channel, [ANN], new=True)
+    assert told(app) == []
 
 
 async def test_a_dm_is_unknown_to_other_users(app: AppHarness):

@@ -24,6 +24,7 @@ from hearth.core.permissions import P
 from hearth.runtime.cursors import cursor_name
 from hearth.runtime.dispatch import dispatch_operation
 from hearth.server.storage.compaction import finish_pending
+from hearth.store.metadata.queries.erasure import ERASED_MESSAGES
 from hearth.store.metadata.schema import TABLES
 from tests.support.actions.account_deletion import operate
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, TEXT, AppHarness
@@ -121,6 +122,17 @@ async def test_no_undo_brings_back_what_the_author_deleted(scene: Scene) -> None
 
 
 @pytest.mark.low_thresholds
+async def test_a_bulk_deletion_erases_only_the_callers_messages(app: AppHarness) -> None:
+    ids: list[int] = []
+    for author in (ANN, BOB):
+        message = await app.call("create_message", author, {"content": "hi"}, channel_id=TEXT)
+        ids.append(int(message["id"]))
+    await app.call("bulk_delete_messages", ANN, {"messages": ids}, channel_id=TEXT)
+    runtime: Any = app.leader
+    erased = await runtime.metadata._database.read(lambda c: ERASED_MESSAGES.few(c, ""))
+    assert [record.id for record in erased] == ids[:1]
+
+
 async def test_no_undo_brings_back_the_titles_of_a_deleted_account(scene: Scene) -> None:
     await set_mod_permissions(scene.app, P.BAN_MEMBERS)
     await scene.ban(CAT)
@@ -286,8 +298,8 @@ OUTLASTS_ACCOUNTS = {
     "goes when its step has run": "outbox",
     "goes with its message": "attachments",
     "belongs to the community": "guilds roles emojis stickers sounds webhooks invites"
-    " invite_targets vanity_addresses welcomes automod_rules scheduled_events templates"
-    " bridged_channels",
+    " invite_targets vanity_addresses welcomes role_menus automod_rules scheduled_events templates"
+    " bridged_channels feeds",
     "belongs to the operator": "operator_log alerts imports origins",
     "has no text of people": "imported_things objections retention_rules bridge_pairs receipts"
     " bridge_titles",

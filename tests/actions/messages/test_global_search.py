@@ -85,6 +85,8 @@ async def test_titles_match_like_messages(app: AppHarness) -> None:
         ({"content": '"the cafe"'}, [sunsets]),
         ({"content": "mueller"}, [sunsets]),
         ({"content": "東京"}, [tokyo]),
+        ({"content": "sets", "match_title_part": True}, [tokyo, sunsets]),
+        ({"content": "ULLE afe", "match_title_part": True}, [sunsets]),
         ({"author_id": BOB}, [sunsets]),
         ({"min_id": sunsets}, [tokyo]),
         ({"max_id": tokyo}, [sunsets]),

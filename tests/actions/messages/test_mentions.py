@@ -165,6 +165,19 @@ async def test_a_dismissed_mention_does_not_return(app: AppHarness):
         await app.expect_error(UNKNOWN_MESSAGE, "delete_recent_mention", CAT, message_id=wrong)
 
 
+async def test_a_dismissal_can_be_undone(app: AppHarness):
+    sent = await say(app, ANN, f"a <@{CAT}> <@{BOB}>")
+    for user_id in (BOB, CAT):
+        assert await listed(app, user_id)
+        await app.call("delete_recent_mention", user_id, message_id=sent)
+    app.take_events()
+    await app.call("restore_recent_mention", CAT, message_id=sent)
+    assert app.take_events() == ["RECENT_MENTION_RESTORE"]
+    assert (len(await listed(app, CAT)), await mention_count(app, CAT)) == (1, 1)
+    assert await listed(app, BOB) == []
+    await app.expect_error(UNKNOWN_MESSAGE, "restore_recent_mention", CAT, message_id=1)
+
+
 async def test_dms_list_only_real_mentions(app: AppHarness):
     created = await app.call("create_dm", ANN, {"recipients": [str(BOB), str(CAT)]})
     channel = int(created["id"])

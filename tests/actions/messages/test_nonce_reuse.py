@@ -33,6 +33,19 @@ async def test_a_nonce_is_free_once_its_message_is_deleted(app: AppHarness) -> N
     assert await send(app) != first
 
 
+@pytest.mark.parametrize("params", [{}, {"idempotency_key": "1"}])
+async def test_only_a_retry_looks_its_nonce_up(
+    app: AppHarness, params: dict[str, str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    body = BODY | {"written_after_id": str(await send(app, {"content": "Earlier"}))}
+    with monkeypatch.context() as patch:
+        for leader in app.leaders:
+            patch.setattr(leader.log, "preload_nonce", None)
+        first = await send(app, body, **params)
+    app.clock.seconds += 590
+    assert await send(app, body, **params) == first
+
+
 async def test_a_retry_can_opt_in_although_the_first_attempt_did_not(app: AppHarness) -> None:
     dated = BODY | {"first_attempt_ms": app.leader.wall_ms()}
     first = await send(app)

@@ -7,6 +7,7 @@ import pytest
 from msgspec.structs import replace
 
 from hearth.actions.messages import scheduled
+from hearth.actions.messages.consumers import unread
 from hearth.actions.messages.files.garbage_collection import collect_files
 from hearth.actions.messages.scheduled import send_due_messages
 from hearth.core.errors import INVALID_FORM, MISSING_ACCESS, MISSING_PERMISSIONS, UNKNOWN_MESSAGE
@@ -56,6 +57,21 @@ async def test_a_message_is_sent_once_at_its_time(app: AppHarness) -> None:
     assert newest["message_reference"]["message_id"] == first["id"]
     assert await posted(app) == ["good morning", "who?"]
     assert await app.call("list_scheduled_messages", BOB) == []
+
+
+@pytest.mark.parametrize("has_backlog", [True, False])
+async def test_a_message_leaves_its_author_as_far_behind_as_before(
+    app: AppHarness, has_backlog: bool
+) -> None:
+    for author in (BOB, ANN) if has_backlog else (ANN, BOB):
+        await app.call("create_message", author, {"content": "good night"}, channel_id=TEXT)
+    await schedule(app, "good morning")
+    app.clock.seconds += HOUR_S
+    await unread.step(app.leader)
+    await app.run_job(send_due_messages)
+    await unread.step(app.leader)
+    state = await app.call("get_unread_state", BOB, channel_id=TEXT)
+    assert (state["last_read_id"] != state["last_message_id"]) == has_backlog
 
 
 async def test_the_silent_prefix_suppresses_notifications(app: AppHarness) -> None:

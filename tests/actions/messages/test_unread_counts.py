@@ -121,6 +121,25 @@ async def test_a_forward_leaves_unseen_messages_unread(app: AppHarness):
     assert await badge(app, BOB) == 0
 
 
+@pytest.mark.parametrize("name", ["create_pin", "create_thread"])
+async def test_an_own_notice_is_read_only_if_everything_before_it_was(app: AppHarness, name: str):
+    async def act(message_id: int) -> int:
+        if name == "create_pin":
+            await app.call(name, ANN, channel_id=TEXT, message_id=message_id)
+        else:
+            await app.call(name, ANN, {"name": "plans", "type": 11}, channel_id=TEXT)
+        await unread.step(app.leader)
+        (state,) = await app.leader.metadata.find_read_states({(ANN, TEXT)})
+        return state.last_message_id
+
+    own = await say(app, ANN, "hello")
+    await unread.step(app.leader)
+    notice = await act(own)
+    assert own < notice == app.leader.log.last_id(TEXT)
+    assert await act(await say(app, BOB, f"<@{ANN}>")) == notice
+    assert await badge(app, ANN) == 1
+
+
 async def test_a_crash_between_two_rounds_counts_no_mention_twice(app: AppHarness):
     await say(app, ANN, f"<@{BOB}>")
     rows = await app.leader.log.journal(0, 10)

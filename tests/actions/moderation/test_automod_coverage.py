@@ -21,14 +21,15 @@ DECIDED = {
         update_voice_channel_status update_stage_instance update_my_guild_member
         create_guild_scheduled_event update_guild_scheduled_event create_guild_emoji
         update_guild_emoji create_guild_sticker update_guild_sticker
-        create_guild_soundboard_sound update_guild_soundboard_sound""",
+        create_guild_soundboard_sound update_guild_soundboard_sound update_temporary_channel
+        put_role_menu""",
     "checked when the message is sent": "create_attachments create_gif_upload",
     "checked by the rule for names": "update_guild_member update_my_nick add_guild_member",
     "checked for threads, and otherwise written by staff": "update_channel",
     "written by staff": """
         create_guild_role update_guild_role update_guild create_guild_channel steer_invitation
         action_guild_join_request decide_report decide_appeal create_moderator_note
-        create_webhook update_webhook finish_bridge""",
+        create_webhook update_webhook create_feed update_feed finish_bridge""",
     "read by staff only": """
         submit_join_request claim_imported_author report_message report_member appeal_ban""",
     "bots, webhooks and direct messages are exempt": """
@@ -39,7 +40,7 @@ DECIDED = {
         request_voice_state
         create_guild_scheduled_event_exception update_guild_scheduled_event_exception
         create_guild_export request_guild_members request_channel_statuses request_channel_info
-        subscribe_guilds""",
+        subscribe_guilds preview_feed""",
 }
 
 

@@ -66,6 +66,7 @@ ACCOUNT_WIDE = names("""
     convert_image create_voice_remote_code delete_voice_remote update_voice_remote_status
     disable_my_account disable_totp draw_totp_secret enable_totp link_identity logout
     logout_auth_sessions notify_my_devices prove_with_passkey prove_with_sso put_import_piece
+    list_message_previews restore_recent_mention
     refresh_attachment_urls regenerate_backup_codes register_device resend_verification
     reset_application_secret reset_application_token save_message start_my_sso start_passkey_proof
     unlink_identity unregister_device update_all_notification_settings update_application

@@ -17,6 +17,7 @@ FIRST: dict[str, Any] = {
     "allowed_user_ids": [],
     "show_text": True,
     "mail": "hourly",
+    "automatic_time_zone": True,
 }
 
 
@@ -30,6 +31,7 @@ async def test_a_change_is_kept_and_told_to_the_persons_other_sessions(app: AppH
     }
     result = await app.call("update_notification_preferences", ANN, change)
     now = FIRST | change | {"keywords": ["release", "two words"], "allowed_user_ids": [str(BOB)]}
+    now["automatic_time_zone"] = False
     assert result == now
     ((event,),) = [commit.events for commit in app.commits]
     assert (event.user_id, event.name) == (ANN, "NOTIFICATION_PREFERENCES_UPDATE")
@@ -38,6 +40,11 @@ async def test_a_change_is_kept_and_told_to_the_persons_other_sessions(app: AppH
     assert app.take_events() == []
     assert await app.call("get_notification_preferences", ANN) == now
     assert await app.call("get_notification_preferences", BOB) == FIRST
+
+
+async def test_a_device_reports_its_zone_by_the_name_that_browsers_use(app: AppHarness):
+    change = {"time_zone": "Asia/Calcutta", "automatic_time_zone": True}
+    assert await app.call("update_notification_preferences", ANN, change) == FIRST | change
 
 
 @pytest.mark.parametrize(

@@ -43,14 +43,14 @@ OTHER_JOBS = {
         "attachments", "copies", "claims", "objections", "orphaned-messages", "outbox",
         "account-purges", "ban-sweeps", "channel-purges", "direct-uploads",
     ],
-    "counts uptime": ["trim-journal", "temporary-members"],
+    "counts uptime": ["trim-journal", "temporary-members", "temporary-channels"],
     "must be punctual, and keeps the content": [
         "polls", "threads", "reminders", "scheduled-messages",
     ],
     "erases no content": [
         "unread", "search", "crossposts", "notifications", "alerts", "expiry-alerts", "scrub",
         "token-uses", "digests", "report-alert", "expression-limits", "search-shards", "sso-checks",
-        "stamps", "message-protection", "passkey-alert",
+        "stamps", "message-protection", "passkey-alert", "feeds",
     ],
 }
 # fmt: on

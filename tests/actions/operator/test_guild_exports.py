@@ -6,6 +6,7 @@ import os
 import shutil
 import zipfile
 from collections.abc import AsyncIterator
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -233,6 +234,34 @@ async def test_another_server_shows_the_same(
     if os.environ.get("HEARTH_RECORD") and not GOLDEN.exists():
         shutil.copy(path, GOLDEN)
         GOLDEN.with_suffix(".json").write_text(json.dumps(after, ensure_ascii=False) + "\n")
+
+
+@single_process
+async def test_role_menus_wait_for_a_manager_after_an_import(
+    app: AppHarness, move: ImportEnv, tmp_path: Path
+) -> None:
+    app.leader.settings.data = tmp_path
+    guild = await app.call("create_my_guild", ANN, {"name": "Kiln"})
+    at, channel_id = {"guild_id": int(guild["id"])}, int(guild["system_channel_id"])
+    role_id = (await app.call("create_guild_role", ANN, {"permissions": 0}, **at))["id"]
+    await app.call("put_auto_role", ANN, {"role_id": role_id}, **at)
+    for style in "buttons", "reactions":
+        message = await app.call("create_message", ANN, {"content": style}, channel_id=channel_id)
+        body = {"style": style, "options": [{"role_id": role_id, "emoji": {"name": "👍"}}]}
+        place = {"channel_id": channel_id, "message_id": int(message["id"])}
+        await app.call("put_role_menu", ANN, body | {"single_select": True}, **place)
+    before = await app.call("list_role_menus", ANN, **at)
+    await imported(move, Path((await run_admin(app, "export_guild", guild="Kiln"))["path"]))
+
+    call = partial(move.app.call, who=move.owner)
+    paused = {"role_id": role_id, "author_id": None, "problem": "author_left"}
+    assert await call("get_auto_role", **at) == paused
+    for old, new in zip(before, await call("list_role_menus", **at), strict=True):
+        assert (new["problem"], new["options"][0]["problem"]) == ("controls_missing", "author_left")
+        place = {"channel_id": channel_id, "message_id": int(new["message_id"])}
+        assert await call("put_role_menu", body=new, **place) == old | {
+            "author_id": str(move.owner)
+        }
 
 
 def known(now: Any, then: Any) -> Any:

@@ -72,9 +72,9 @@ def record_statements() -> Generator[dict[str, Sequence[Value]]]:
         return run
 
     with pytest.MonkeyPatch.context() as patch:
-        for kind in (SqliteConnection, PostgresConnection):
-            patch.setattr(kind, "bulk", recording_bulk(kind.bulk))
-            for name in ("execute", "one", "all"):
+        for kind, prefix in ((SqliteConnection, ""), (PostgresConnection, "request_")):
+            patch.setattr(kind, f"{prefix}bulk", recording_bulk(getattr(kind, f"{prefix}bulk")))
+            for name in ("execute", f"{prefix}one", f"{prefix}all"):
                 patch.setattr(kind, name, recording(getattr(kind, name)))
         yield statements
 

@@ -38,7 +38,16 @@ from tests.support.actions.automod import ALERT, BLOCK, CATS, HOLD, NAMES, alert
 from tests.support.actions.crashes import KillSwitch, restart, settle
 from tests.support.actions.messages import say
 from tests.support.sweeps.account_recipes import ACCOUNT_RECIPES
-from tests.support.sweeps.recipes import IN_GUILD, NAMED, OF_BOT, PROOF, RECIPES, after, result
+from tests.support.sweeps.recipes import (
+    IN_GUILD,
+    NAMED,
+    OF_BOT,
+    PROOF,
+    RECIPES,
+    ROLE_MENU,
+    after,
+    result,
+)
 from tests.support.sweeps.requests import Request
 from tests.support.sweeps.samples import NEW_PASSKEY, samples
 from tests.support.sweeps.tenant import Tenant
@@ -140,11 +149,14 @@ CHANGES = {
     "password reset": Request("reset_password", PROOF | {"token": "{reset_link}"}, by="anonymous"),
     "template": Request("create_guild_from_template", NAMED, code="{template.code}"),
     "command": Request("create_application_command", NAMED, **OF_BOT),
+    "DM": Request("create_dm", {"recipient_id": "{member}"}),
     "group": Request("create_dm", {"recipient_id": None, "recipients": ["{member}", "{owner}"]}),
     "group name": Request("update_channel", NAMED, **IN_GROUP),
     "group join": Request("add_group_dm_user", user_id="{friend}", **IN_GROUP),
     "group leave": Request("delete_channel", **IN_GROUP),
     "follow": Request("follow_channel", {"webhook_channel_id": "{target}"}, channel_id="{news}"),
+    "role menu": Request("put_role_menu", ROLE_MENU, message_id="{text}"),
+    "role pick": Request("add_my_message_reaction", by="member", message_id="{role_menu}"),
     "pin": Request("create_pin", message_id="{text}"),
     "unpin": Request("delete_pin", message_id="{pinned}"),
     "deletion": Request("delete_message", message_id="{member_message}"),
@@ -227,18 +239,12 @@ async def test_a_change_is_all_or_nothing(
     assert not was_killed
 
 
-REPEATABLE = {
-    "recovery": Request("recover_user", {"user": "{user}", "remove": {"password": True}}),
-    "DM": Request("create_dm", {"recipient_id": "{member}"}),
-}
-
-
-@pytest.mark.parametrize("change", REPEATABLE)
 @pytest.mark.low_thresholds
-async def test_repeating_a_failed_request_finishes_it(
-    app: AppHarness, monkeypatch: pytest.MonkeyPatch, change: str
+async def test_repeating_a_failed_recovery_finishes_it(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    switch, request, outcomes = KillSwitch(monkeypatch), REPEATABLE[change], []
+    request = Request("recover_user", {"user": "{user}", "remove": {"password": True}})
+    switch, outcomes = KillSwitch(monkeypatch), []
     for steps in range(1, 20):
         tenant, response = Tenant(app, KINDS), None
         await tenant.prepare(request)
@@ -251,12 +257,8 @@ async def test_repeating_a_failed_request_finishes_it(
         response = response or await tenant.send(request)
         await settle(app)
         outcomes.append(Counter((row[0], row in before) for row in before ^ await stored(app)))
-        if change == "DM":
-            assert await tenant.call("list_private_channels") == [response]
-            assert app.take_events() == ["CHANNEL_CREATE"]
-        else:
-            token = re.split("[/#=]", response["link"])[-1]
-            await tenant.call("reset_password", PROOF | {"token": token}, by="anonymous")
+        token = re.split("[/#=]", response["link"])[-1]
+        await tenant.call("reset_password", PROOF | {"token": token}, by="anonymous")
         if not was_killed:
             break
     assert steps > 2
@@ -558,10 +560,10 @@ async def test_a_temporary_stay_ends_although_its_entry_was_not_stored(
     await settle(app)
     leader, write, errors = app.leader_of(BOB), Database.write, [StorageFullError("full")]
 
-    def fail_once(*args: Any) -> Any:
+    def fail_once(*args: Any, **options: Any) -> Any:
         if errors:
             raise errors.pop()
-        return write(*args)
+        return write(*args, **options)
 
     monkeypatch.setattr(Database, "write", fail_once)
     if does_leader_die:  # Its successor acquires only the user's partition.

@@ -4,15 +4,20 @@ import asyncio
 import hashlib
 from collections.abc import Iterable
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 from msgspec import Struct
 from msgspec.structs import replace
 
+from hearth.actions.messages.dm_access import open_dm_for
 from hearth.actions.users.auth import tickets
 from hearth.core.cluster.invalidations import TokenRotation
 from hearth.core.commits import Commit, broadcast_part
 from hearth.core.errors import SHUTTING_DOWN, ApiError
+from hearth.core.fingerprints import fingerprint
+from hearth.core.guilds.channels import Channel
+from hearth.core.messages.dms.models import DmChannel, Recipient
 from hearth.core.messages.expressions.emojis import Emoji
 from hearth.core.messages.log import EntryKind, LogEntry
 from hearth.core.operations import ANONYMOUS, OPERATIONS, Principal
@@ -156,6 +161,57 @@ async def test_posts_reactions_and_logins_involve_one_leader(app: AppHarness) ->
     assert not any(map(broadcast_part, app.commits))
 
 
+@pytest.mark.parametrize("others", [[BOB], [CAT, BOB]])
+async def test_the_creators_leader_opens_a_new_dm_without_reading_it(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch, others: list[int]
+) -> None:
+    leader = app.leader_of(ANN)
+    with monkeypatch.context() as patch:
+        patch.setattr(leader.metadata, "load_snapshot", None)
+        patch.setattr(leader.metadata, "aggregate_id_of", None)
+        dm = int((await app.call("create_dm", ANN, {"recipients": others}))["id"])
+    snapshot, stored = leader.aggregates[dm].snapshot, await leader.metadata.load_snapshot(dm)
+    assert snapshot is not None
+    assert stored is not None
+    assert fingerprint(snapshot) == fingerprint(stored)
+    assert [*snapshot.recipients] == [*stored.recipients]
+
+
+@pytest.mark.parametrize("has_moved", [False, True])
+async def test_a_new_dm_keeps_a_change_that_overtakes_its_creation(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch, has_moved: bool
+) -> None:
+    first = app.leader_of(ANN)
+    other, save = next(each for each in app.leaders if each is not first), first.save
+    channel = Channel(id=first.make_colocated_id(ANN), guild_id=None, type=1, name="")
+    recipient = Recipient(channel_id=channel.id, user_id=BOB, joined_at_ms=0)
+
+    async def save_slowly(*args: Any, **kwargs: Any) -> None:
+        await save(*args, **kwargs)
+        if has_moved:
+            await app.move(ANN, other)
+        await open_dm_for(first, channel.id, [BOB])
+        if has_moved:
+            await app.move(ANN, first)
+
+    monkeypatch.setattr(first, "save", save_slowly)
+    await first.save_dm(DmChannel(channel, (recipient,)))
+    snapshot = (await first.load_aggregate(channel.id)).snapshot
+    assert snapshot is not None
+    assert snapshot.recipients[BOB].open
+
+
+async def test_a_join_waits_for_one_batch_of_reads_in_its_leader(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    code = (await app.call("create_channel_invite", ANN, {}, channel_id=TEXT))["code"]
+    await app.call("leave_guild", BOB, guild_id=GUILD)
+    submit = Mock(wraps=app.leader.metadata._database._submit)
+    monkeypatch.setattr(app.leader.metadata._database, "_submit", submit)
+    assert (await app.call("accept_invite", BOB, code=code))["new_member"]
+    assert submit.call_count == 2  # The follower finds the guild with the first.
+
+
 async def test_public_operations_spread_over_the_leaders(app: AppHarness) -> None:
     public = [op for op in OPERATIONS.values() if op.scope is PublicScope]
     assert {op.name for op in public if not op.any_leader} <= {
@@ -200,7 +256,7 @@ async def test_caches_follow_what_other_leaders_write(app: AppHarness) -> None:
     assert await standing() == (True, True, True)
 
 
-@pytest.mark.parametrize("query", ["token_owner", "relationship", "get_application"])
+@pytest.mark.parametrize("query", ["token_owner", "relationships_between", "get_application"])
 async def test_only_a_change_of_its_own_row_repeats_a_cache_read(
     app: AppHarness, monkeypatch: pytest.MonkeyPatch, query: str
 ) -> None:
@@ -212,8 +268,9 @@ async def test_only_a_change_of_its_own_row_repeats_a_cache_read(
     others = [replace(token, hash=b"other"), replace(friend, other_id=CAT), replace(bot, id=8)]
     deletions = [own, others, []]
 
-    async def read(*_: object) -> None:
+    async def read(*_: object) -> object:
         runtime.receive(Commit(0, 0, 0, (), deletions.pop(0)))
+        return (None, None) if query == "relationships_between" else None
 
     monkeypatch.setattr(runtime.metadata, query, read)
     await runtime.tokens.authenticate("token")

@@ -18,7 +18,6 @@ from tests.support.sweeps.samples import samples
 from tests.support.sweeps.tenant import Tenant
 
 EXCEPTIONS = {
-    "create_dm writes": "Nobody sees a DM until the second write opens it.",
     "login_with_backup_code writes": "A used code without a token equals a lost response.",
     "login_with_totp writes": "A used code without a token equals a lost response.",
     "register writes": "The second write is the token. Without it, the new member logs in.",
@@ -29,7 +28,7 @@ WITHOUT_SAMPLE = """
 call_in_console check_voice create_console_proof create_gif_upload forgot_password
 get_voice_remote_status link_identity login_with_passkey login_with_sso pair_voice_remote
 prove_with_passkey prove_with_sso put_import_piece register_with_sso resend_verification
-send_voice_remote_signal start_my_sso start_sso_login verify_email
+send_voice_remote_signal set_voice_remote_activity start_my_sso start_sso_login verify_email
 approve_login_code check_login_code claim_login_code login_with_code create_recovery_key
 register_with_passkey start_passkey_signup
 """

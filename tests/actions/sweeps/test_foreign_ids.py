@@ -39,6 +39,7 @@ LOOKUPS = (
     "guild_search query.channel_id|ack_bulk body.read_states.channel_id",
     "(global_search|look_up_search_users) query.(channel|guild)_id",
     "invite_resolve query.guild_scheduled_event_id",
+    "list_message_previews body.channels.channel_id",
 )
 """These succeed with any ID, so the control must also have a different outcome."""
 

@@ -6,7 +6,7 @@ import pytest
 from multidict import MultiDict
 
 from hearth.actions.messages.consumers import unread
-from hearth.actions.users.read_states import load_user_state
+from hearth.actions.users.mention_counts import load_user_state
 from hearth.core import errors
 from hearth.core.errors import ErrorSpec
 from hearth.core.permissions import P

@@ -200,13 +200,17 @@ async def test_an_address_can_stand_for_the_username(app: AppHarness, box: Mailb
 
 
 async def test_a_log_in_from_a_new_device_is_reported_once(app: AppHarness, box: Mailbox) -> None:
-    await register_confirmed(app, box)
+    token = await register_confirmed(app, box)
+    await call_with_token(
+        app, token, "update_notification_preferences", {"time_zone": "Asia/Tokyo"}
+    )
     for _ in range(2):
         await log_in(app, "dan", **FIREFOX)
         await wait_until(lambda: not len(app.entry.tasks))
     assert await app.run_job(send_due_emails) == 1
     text = text_of(await box.next("New login"))
     assert "Firefox on Linux, from the address 203.0.113.9" in text
+    assert " JST" in text
 
 
 async def test_mails_are_in_the_language_of_the_account(app: AppHarness, box: Mailbox) -> None:

@@ -115,6 +115,17 @@ async def test_devices_keep_each_others_favorites(app: AppHarness):
     assert (await app.call("get_user_settings", BOB))["favorite_channels"] == []
 
 
+async def test_favorite_emojis_reach_other_devices_and_are_limited(app: AppHarness) -> None:
+    change = {"favorite_emojis": ["👩🏽‍❤️‍💋‍👨🏿", str(TEXT)]}
+    await app.call("update_user_settings", ANN, change)
+    assert told(app) == [(ANN, "USER_SETTINGS_UPDATE", change)]
+    for keys in ([""], ["x" * 33], ["🦆"] * 101):
+        errors = await wrong(app, "update_user_settings", {"favorite_emojis": keys})
+        assert "favorite_emojis" in errors
+    settings = await app.call("get_user_settings", ANN)
+    assert settings["favorite_emojis"] == change["favorite_emojis"]
+
+
 async def test_errors_name_invalid_settings(app: AppHarness):
     change = {
         "theme": "pink",

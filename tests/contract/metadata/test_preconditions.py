@@ -32,6 +32,7 @@ async def race(
     def stalled(connection: SqlConnection, save: schema.Batches, delete: schema.Batches) -> None:
         write(connection, save, delete)
         if not written.is_set():
+            connection.one("SELECT 1")  # Sends the transaction so far.
             written.set()
             proceed.wait()
 

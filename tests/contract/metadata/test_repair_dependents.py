@@ -25,7 +25,7 @@ NEEDS_NO_LOCK = {
         scheduled_events attendances open_polls welcomes onboarding_answers emojis stickers sounds
         guild_exports imports imported_authors claims claim_requests claim_secrets audit_log
         moderator_actions kept_members kept_messages kept_blobs kept_titles reports report_files
-        moderator_notes appeals""",
+        moderator_notes appeals role_menus""",
     "It admits nobody while invites are paused.": "vanity_addresses origins",
     "It admits nobody until a moderator approves it.": "join_requests",
     "It is useless while its account is suspended.": """
@@ -43,7 +43,8 @@ NEEDS_NO_LOCK = {
         read_states pin_acks dismissed_mentions notification_settings notification_decisions
         token_uses device_uses webhook_uses known_devices letters request_logs arrivals visits
         former_names thread_counts import_cursors imported_things imported_pages scheduled_logins
-        report_authors waiting_users stream_positions operator_log outbox security_events""",
+        report_authors waiting_users stream_positions operator_log outbox security_events
+        feeds""",
 }
 """Why a table that refers to other objects isn't in `DEPENDENT_LOCKS`."""
 

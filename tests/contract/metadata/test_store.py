@@ -8,6 +8,7 @@ import pytest
 from msgspec import Struct
 from msgspec.structs import replace
 
+from hearth.core.cluster.partitions import partition_of
 from hearth.core.guilds.channels import Channel, Overwrite
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.roles import Role
@@ -39,6 +40,7 @@ from tests.contract.samples.entities import (
     GUILD,
     ROLE,
     erase_guild,
+    feed,
     has_same_items,
     rows,
     run_sql,
@@ -64,6 +66,14 @@ def test_every_field_has_a_column_and_a_sample() -> None:
 async def test_every_record_type_can_be_saved_and_read(populated: SqlMetadataStore) -> None:
     assert has_same_items(await stored_entities(populated), ENTITIES)
     assert await populated.check() == []
+
+
+async def test_a_feed_is_due_until_it_is_postponed(populated: SqlMetadataStore) -> None:
+    now_ms, partitions = 1 << 41, {partition_of(GUILD)}
+    assert await populated.due_feeds(now_ms, now_ms + 1, 1, partitions) == [feed]
+    assert await populated.due_feeds(now_ms, now_ms + 1, 1, set()) == []
+    await populated.postpone_feeds([feed.id], now_ms + 1)
+    assert await populated.due_feeds(now_ms, now_ms + 1, 1) == []
 
 
 async def test_tables_have_a_column_for_each_field(store: SqlMetadataStore) -> None:
@@ -136,6 +146,7 @@ async def test_saving_a_record_again_replaces_it(populated: SqlMetadataStore) ->
         replace(entities.sticker, available=True),
         replace(entities.webhook, avatar=None),
         *CHANGED_POLLS,
+        replace(feed, due_at_ms=None),
         replace(entities.interaction, modal=None),
         replace(entities.ephemeral_message, record=b"\x02"),
         replace(entities.webhook_use, used_at_ms=1 << 42),
@@ -538,14 +549,15 @@ async def test_a_login_reads_everything_about_a_user_together(populated: SqlMeta
             watchers=await populated.presence_watchers(user_id),
             security_alert_id=entities.security_event.id if user_id == ANN else 0,
         )
-    assert await populated.token_owner(entities.token.hash) == TokenOwner(ANN, mfa=True, flags=0)
+    [ann], [bot_user] = await populated.users([ANN]), await populated.users([BOT])
+    assert await populated.token_owner(entities.token.hash) == TokenOwner(ann, mfa=True, flags=0)
     assert await populated.token_owner(b"x") is None
     bot = replace(entities.token, hash=b"bot", user_id=BOT)
     application = await populated.bot_application(BOT)
     assert application is not None
     await populated.commit([bot], [])
     assert await populated.token_owner(b"bot") == TokenOwner(
-        BOT, mfa=False, flags=application.flags
+        bot_user, mfa=False, flags=application.flags
     )
 
 

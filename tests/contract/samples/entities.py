@@ -17,9 +17,10 @@ from hearth.core.bots.commands.models import (
 from hearth.core.bots.interactions.models import EphemeralMessage, Interaction
 from hearth.core.bots.request_log import RequestLog, RequestLogEntry
 from hearth.core.community.archive.models import ArchiveConsent
+from hearth.core.community.role_menus import AutoRole
 from hearth.core.guilds.audit_log import AuditEntry
 from hearth.core.guilds.bans import Ban, BanSweep
-from hearth.core.guilds.channels import Channel, ChannelBridge, Overwrite
+from hearth.core.guilds.channels import Channel, ChannelBridge, Overwrite, Temporary
 from hearth.core.guilds.invites import Invite
 from hearth.core.guilds.members import Departure, Member
 from hearth.core.guilds.models import Guild
@@ -58,6 +59,7 @@ from hearth.core.users.settings import (
     UserSetting,
 )
 from hearth.core.voice.remotes import VoiceRemote
+from hearth.core.webhooks.feeds.models import Feed
 from hearth.core.webhooks.models import Webhook, WebhookUse
 from hearth.store.metadata import SqlMetadataStore
 from hearth.store.metadata.schema import TABLES
@@ -154,6 +156,10 @@ guild = Guild(
     raid_detected_at_ms=1 << 40,
     raid_until_ms=1 << 43,
     raid_counts_from_ms=1 << 39,
+    greeting_text="Welcome, {member}!",
+    greeting_channel_id=1002,
+    greeting_sender_id=ANN,
+    auto_role=AutoRole(role_id=1003, author_id=ANN, used_role_ids=(1003,)),
     id=GUILD,
     name="Gärten 🌱",
     owner_id=ANN,
@@ -195,6 +201,17 @@ channel = Channel(
     rtc_region="home",
     video_quality_mode=2,
     voice_encryption="required",
+    creates_rooms=True,
+    temporary=Temporary(
+        lobby_id=1 << 60,
+        creator_id=ANN,
+        locked=True,
+        guest_ids=(BOB,),
+        lobby_overwrites=(Overwrite(GUILD, 0, deny=1 << 10),),
+        edits=(Overwrite(BOB, 1, deny=2048),),
+        moderated_fields=("name",),
+        reportable_until_id=1 << 61,
+    ),
     published=True,
     publish_apps=True,
     bridge=ChannelBridge("digest", 1 << 62),
@@ -268,7 +285,7 @@ entry = AuditEntry(
 operator_entry = AuditEntry(id=1011, guild_id=GUILD, user_id=None, action_type=20, target_id=None)
 dm = Channel(id=1008, guild_id=None, type=1, name="", pair=f"{ANN}-{BOB}", icon="i2")
 ann_recipient = Recipient(channel_id=1008, user_id=ANN, joined_at_ms=EPOCH_MS, open=True)
-bob_recipient = Recipient(channel_id=1008, user_id=BOB, joined_at_ms=EPOCH_MS)
+bob_recipient = Recipient(channel_id=1008, user_id=BOB, joined_at_ms=EPOCH_MS, greeting_only=True)
 operator_log_entry = OperatorLogEntry(
     id=1009,
     at_ms=EPOCH_MS,
@@ -364,6 +381,23 @@ webhook = Webhook(
     user_id=ANN,
     application_id=7,
     former_user_id=BOB,
+    role_id=972,
+    tag_id=973,
+)
+feed = Feed(
+    id=971,
+    guild_id=GUILD,
+    sealed_url=b"\x01\xfe",
+    is_public=True,
+    due_at_ms=1 << 41,
+    checked_at_ms=1 << 40,
+    succeeded_at_ms=1 << 39,
+    failures=2,
+    problem="not_found",
+    etag='W/"a"',
+    last_modified="Fri, 15 Jan 2027 08:00:00 GMT",
+    digest=b"\x00\x02",
+    seen=b"\x00\x03",
 )
 webhook_use = WebhookUse(webhook_id=971, used_at_ms=1 << 41)
 interaction = Interaction(
@@ -606,6 +640,7 @@ voice_remote = VoiceRemote(
     created_at_ms=12,
     expires_at_ms=13,
     mobile=True,
+    sets_activity=True,
 )
 device_use = DeviceUse(device_id=998, sent_at_ms=1_760_000_000_012, fault="The key is wrong.")
 
@@ -678,6 +713,7 @@ ENTITIES: list[Struct] = [
     sticker,
     *POLLS,
     webhook_use,
+    feed,
     webhook,
     interaction,
     ephemeral_message,
@@ -771,6 +807,7 @@ async def stored_entities(directory: SqlMetadataStore) -> list[Struct]:
         found += snapshot.emojis.values()
         found += snapshot.stickers.values()
         found += snapshot.webhooks.values()
+        found += await directory.list_feeds(GUILD)
         used = await directory.get_webhook_uses(GUILD)
         found += [WebhookUse(webhook_id=id, used_at_ms=at) for id, at in used.items()]
     found += await directory.users([BOT, BOB, ANN, 7])

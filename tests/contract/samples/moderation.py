@@ -14,7 +14,7 @@ from hearth.store.metadata import SqlMetadataStore
 
 GUILD, ANN, BOB = 1000, 100, 101
 
-arrival = JoinSource(guild_id=GUILD, user_id=BOB, code="aB3", inviter_id=ANN)
+arrival = JoinSource(guild_id=GUILD, user_id=BOB, code="aB3", inviter_id=ANN, greeting=2)
 former_name = FormerName(guild_id=GUILD, user_id=BOB, name="Röb", folded="röb", until_ms=1 << 41)
 flag = MemberFlag(guild_id=GUILD, user_id=BOB)
 note = ModeratorNote(id=930, guild_id=GUILD, user_id=BOB, author_id=ANN, content="Warned once")

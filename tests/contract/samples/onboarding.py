@@ -15,6 +15,8 @@ from hearth.core.community.models import (
     VanityUrl,
     WelcomeSettings,
 )
+from hearth.core.community.role_menus import MenuOption, RoleMenu
+from hearth.core.messages.reactions import ReactionEmoji
 from hearth.store.metadata import SqlMetadataStore
 
 GUILD, CHANNEL, ROLE, ANN, BOB = 1000, 1002, 1003, 100, 101
@@ -56,9 +58,19 @@ request = JoinRequest(
 )
 vanity = VanityUrl(guild_id=GUILD, code="den", uses=3)
 targets = InviteTargets(code="aB3", user_ids=(BOB,), created_at_ms=1_760_000_000_005)
+menu = RoleMenu(
+    id=941,
+    guild_id=GUILD,
+    channel_id=CHANNEL,
+    author_id=ANN,
+    has_buttons=True,
+    single_select=True,
+    options=(MenuOption(role_id=ROLE, emoji=ReactionEmoji(7, "tea", True), label="Tea"),),
+)
 
-WELCOMES: list[Struct] = [targets, vanity, request, answers, welcome]
+WELCOMES: list[Struct] = [menu, targets, vanity, request, answers, welcome]
 CHANGED_WELCOMES: list[Struct] = [
+    replace(menu, options=()),
     replace(targets, user_ids=(ANN,)),
     replace(vanity, code="cave"),
     replace(request, rejection_reason=None),
@@ -69,7 +81,9 @@ CHANGED_WELCOMES: list[Struct] = [
 
 async def stored_welcomes(directory: SqlMetadataStore) -> list[Struct | None]:
     """Return the records of `WELCOMES` that still exist."""
+    guild = await directory.guild(GUILD)
     return [
+        guild and guild.role_menus.get(menu.id),
         await directory.welcome_settings(GUILD),
         await directory.onboarding_answers(GUILD, BOB),
         await directory.join_request(GUILD, request.id),

@@ -11,6 +11,7 @@ from pathlib import Path
 
 import msgspec
 import pytest
+import redis
 
 from hearth.core.cluster.nodes import NodeAddress
 from hearth.core.cluster.partitions import PARTITIONS, LeaseHolder, PartitionMap
@@ -256,6 +257,49 @@ async def test_a_lagging_replica_does_not_continue_a_stream(tmp_path: Path) -> N
             replica.kill()
             with pytest.raises(StorageUnavailableError):
                 await user.say(ONE, b"refused")
+
+
+async def test_no_entry_falls_between_a_position_and_its_subscription(valkey: Valkey) -> None:
+    async with aclosing(ValkeyUser(valkey)) as user:
+        await user.subscription.subscribe([TWO])
+        with redis.Redis("127.0.0.1", valkey.port, password=PASSWORD).monitor() as monitor:
+            await user.subscription.subscribe([ONE])
+            commands = [monitor.next_command() for _ in range(3)]
+    assert [each["command"].split()[0] for each in commands] == ["SSUBSCRIBE", "PING", "EVALSHA"]
+    assert len({each["client_port"] for each in commands}) == 1
+
+
+async def test_a_push_may_be_a_subclass_of_list(
+    valkey: Valkey, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    class PushNotification(list[object]):
+        """The driver returns this if hiredis is installed: redis/hiredis-py#128."""
+
+    async def convert(parser: object, push: list[object]) -> PushNotification:
+        return PushNotification(push)
+
+    monkeypatch.setattr(redis.asyncio.connection.DefaultParser, "handle_push_response", convert)
+    async with aclosing(ValkeyUser(valkey)) as user:
+        await user.subscription.subscribe([ONE])
+        position = await user.say(ONE, b"pushed")
+        await user.subscription.ping()
+        assert (user.entries, user.resets) == ([(ONE, position, b"pushed")], [])
+
+
+async def test_a_failed_script_keeps_the_subscriptions(valkey: Valkey) -> None:
+    async with aclosing(ValkeyUser(valkey)) as user:
+        await user.subscription.subscribe([TWO])
+        valkey.ask("SCRIPT", "FLUSH")
+        [start] = await user.subscription.subscribe([ONE])
+        valkey.ask("CONFIG", "SET", "min-replicas-to-write", 1)
+        try:
+            with pytest.raises(StorageUnavailableError):
+                await user.subscription.subscribe([ONE])
+        finally:
+            valkey.ask("CONFIG", "SET", "min-replicas-to-write", 0)
+        await user.say(ONE, b"after")
+        await wait_until(lambda: user.entries)
+        assert (user.entries, user.resets) == ([(ONE, (start.generation, 1), b"after")], [])
 
 
 async def test_the_documented_acls_suffice(valkey: Valkey) -> None:

@@ -165,6 +165,7 @@ async def test_users_are_listed_once_if_the_client_supports_it(friends_env: Frie
 
 async def test_presences_can_follow_after_ready(friends_env: FriendsEnv) -> None:
     gateway, ready = await begin(friends_env.ann, EVERY)
+    await gateway.event("READY_SUPPLEMENTAL")
     s, name, later = gateway.dispatches[1]
     assert (s, name) == (2, "READY_SUPPLEMENTAL")
     assert "merged_presences" not in ready

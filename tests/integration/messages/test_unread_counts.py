@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from hearth.actions.messages.consumers import unread
-from hearth.actions.users.read_states import load_user_state
+from hearth.actions.users.mention_counts import load_user_state
 from hearth.core.guilds.channels import Channel, ChannelType
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.roles import Role

@@ -200,6 +200,7 @@ INTERNAL = {
     "advance_event",
     "count_template_use",
     "archive_idle_threads",
+    "delete_abandoned_channel",
     "enable_expressions",
     "end_call",
     "restrict_guild",
@@ -233,10 +234,12 @@ INTERNAL = {
     "delete_orphaned_messages",
     "judge_newcomers",
     "time_out_caught",
+    "set_feed_avatar",
     "set_session_presence",
     "set_session_presences",
     "search_in_leader",
     "look_up_users_in_leader",
+    "search_members_in_leader",
     "show_mentions",
     "show_presence",
     "show_saved",
@@ -260,6 +263,7 @@ INTERNAL = {
     "cancel_retention_rules",
     "sweep_thread",
     "claim_scheduled",
+    "post_feed_entry",
     "post_scheduled",
     "settle_scheduled",
     "settle_refusal",
@@ -269,6 +273,13 @@ INTERNAL = {
     "announce_thread",
     "discard_empty_thread",
     "post_system_message",
+    "greet_members",
+    "post_greeting",
+    "send_greeting_dm",
+    "post_greeting_dm",
+    "pick_menu_role",
+    "sync_picked_reactions",
+    "sync_role_menu",
     "purge_user",
     "record_deletion",
     "record_pin_change",
@@ -444,12 +455,15 @@ async def test_http_requests_of_each_role(app: RoleMatrixEnv, name: str) -> None
     assert got == row.codes
 
 
-async def test_a_remote_token_only_sends_signals_and_reads_the_status(app: RoleMatrixEnv) -> None:
+async def test_a_remote_token_works_only_on_the_routes_for_remotes(app: RoleMatrixEnv) -> None:
     player, nobody = app.server.create_user("player"), app.people["anonymous"]
     app.clients.append(player)
     gateway = await player.connect()
     code = (await player.post("/voice/remote-codes", {})).body["code"]
-    token = (await nobody.post("/voice/remotes", {"code": code, "name": "PC"})).body["token"]
+    pairing = {"code": code, "name": "PC", "sets_activity": True}
+    token = (await nobody.post("/voice/remotes", pairing)).body["token"]
+    await nobody.post("/voice/remote-activity", {"token": token, "activity": {"name": "Chess"}})
+    assert (await gateway.event("VOICE_REMOTE_SIGNAL"))["activity"]["name"] == "Chess"
     for action in ("press", "release"):
         body = {"token": token, "action": action}
         await nobody.post("/voice/remote-signals", body, headers={"Connection": "close"})

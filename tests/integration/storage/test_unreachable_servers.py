@@ -29,7 +29,6 @@ def used(
     folder = tmp_path_factory.mktemp("addresses")
     if request.param == "node":
         [created] = asyncio.run(cluster(folder, s3, count=1))
-        created.env["HEARTH_CLUSTER_NODES"] = created.env["HEARTH_CLUSTER_ADDRESS"]
         asyncio.run(wait_connected([created.start()]))
     else:
         created = Server(

@@ -13,7 +13,7 @@ from hearth.store.upgrades.metadata import StoredMetadata, known_schema
 from tests.support import earlier_versions
 from tests.support.cli import hearth
 from tests.support.cluster.nodes import cluster, coordinator, retry_at_leader, wait_balanced
-from tests.support.cluster.outages import kill, start_all
+from tests.support.cluster.outages import ClusterGuild, kill, start_all
 from tests.support.earlier_versions import (
     FILES,
     LAST_RELEASE,
@@ -128,10 +128,10 @@ async def test_an_upgrade_keeps_sessions_and_loses_no_event(
 
 @pytest.mark.parametrize("previous", variants(LAST_RELEASE, RELEASES[50]), indirect=True)
 @pytest.mark.parametrize("order", variants("leader last", "leader first"))
-async def test_a_cluster_upgrades_node_by_node(
+async def test_a_cluster_upgrades_node_by_node_and_loses_no_message(
     tmp_path: Path, s3: S3Server, previous: tuple[str, ...], order: str
 ) -> None:
-    """The cluster takes a message after each step, and each node has all of them in the end."""
+    """People chat on every node throughout, and the cluster takes a message after each step."""
     nodes = await cluster(tmp_path, s3, count=3)
     cassandra.allow_first_format()
     async with AsyncExitStack() as stack:
@@ -147,16 +147,21 @@ async def test_a_cluster_upgrades_node_by_node(
         )
         stack.push_async_callback(bot.close)
         expected = [*TEXTS, *FILES]
-        for node in sorted(nodes, key=lambda item: item is first, reverse=order == "leader first"):
-            assert await asyncio.to_thread(node.stop) == 0
-            node.log.unlink()  # The earlier version can log a traceback as it stops.
-            node.prefix = ()
-            await asyncio.to_thread(node.start)
-            message = {"content": node.host, "nonce": node.host, "enforce_nonce": True}
-            await retry_at_leader(bot, nodes, "POST", path, json=message)
-            expected.append(node.host)
-        await start_all(nodes)
-        await wait_balanced(nodes)
+        in_turn = sorted(nodes, key=lambda item: item is first, reverse=order == "leader first")
+        crowd = ClusterGuild(nodes)
+        await asyncio.to_thread(crowd.gather)  # Format 50 has one leader, so it never balances.
+        traffic = await crowd.traffic()
+        async with traffic.running():
+            for node in in_turn:
+                assert await asyncio.to_thread(node.stop) == 0
+                node.log.unlink()  # The earlier version can log a traceback as it stops.
+                node.prefix = ()
+                await asyncio.to_thread(node.start)
+                message = {"content": node.host, "nonce": node.host, "enforce_nonce": True}
+                await retry_at_leader(bot, nodes, "POST", path, json=message)
+                expected.append(node.host)
+            await start_all(nodes)
+            await wait_balanced(nodes)
         for node in nodes:
             assert await history(node, lived) == expected
             assert not (node.data / "messages").exists()

@@ -493,8 +493,7 @@ def test_postgresql_goes_there_and_back(tmp_path: Path) -> None:
             [m for m in load_migrations(engine.skipped_migrations) if m.name <= schema],
         )
         connection.begin(write=True)
-        assert connection.raw is not None
-        copy_from_sqlite(connection.raw, data / "metadata.db", {})
+        copy_from_sqlite(connection.flush(), data / "metadata.db", {})
         connection.commit()
     (data / "metadata.db").unlink()
     (data / "metadata.postgresql").write_text("mine\n")

@@ -359,7 +359,7 @@ class AppHarness:
         assert replica.snapshot is not None
         assert own.version == replica.version
         entities = ("guild", "channels", "roles", "members", "emojis", "stickers", "webhooks")
-        entities += ("automod_rules", "sounds")
+        entities += ("automod_rules", "sounds", "role_menus")
         voice = ("voice_states", "voice_channels", "stages", "calls")
         for name in (*entities, *voice):
             assert getattr(own.snapshot, name) == getattr(replica.snapshot, name)

@@ -28,11 +28,11 @@ class KillSwitch:
     def _guard(self, patch: pytest.MonkeyPatch, owner: Any, name: str, error: Exception) -> None:
         original = getattr(owner, name)
 
-        def guarded(*args: Any) -> Any:
+        def guarded(*args: Any, **options: Any) -> Any:
             self.left -= 1
             if self.left < 0:
                 raise error
-            return original(*args)
+            return original(*args, **options)
 
         patch.setattr(owner, name, guarded)
 

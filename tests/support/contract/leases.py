@@ -80,6 +80,7 @@ async def check_revoked_leader_writes_nothing(address: str, store: PostgresClust
 
     def freeze(connection: SqlConnection) -> None:
         insert(1)(connection)
+        connection.one("SELECT 1")  # Sends the transaction so far.
         begun.set()
         thawed.wait()
 
@@ -94,6 +95,7 @@ async def check_revoked_leader_writes_nothing(address: str, store: PostgresClust
                 assert await store.leases.revoke(one, 0)
             finally:
                 thawed.set()
+            await old.maintain(lambda _: None)  # The next write must not join the frozen one.
             with pytest.raises(DatabaseUnavailableError):
                 await old.write(insert(3))
         with pytest.raises(DatabaseUnavailableError):

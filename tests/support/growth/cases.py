@@ -64,9 +64,9 @@ def use(name: str, body: Any = None, **more: Any) -> None:
     _REPLACED[name] = _request(name, body, **more)
 
 
-def add(label: str, body: Any = None, **more: Any) -> None:
-    """Add a case to the operation that is the label's first word."""
-    _FURTHER.append(Case(label, _request(label.split()[0], body, **more)))
+def add(label: str, body: Any = None, job: str = "", **more: Any) -> None:
+    """Add a case to the operation that is the label's first word. `job` finishes its work."""
+    _FURTHER.append(Case(label, _request(label.split()[0], body, **more), job))
 
 
 def add_job(name: str, situation: str, given: str) -> None:
@@ -152,7 +152,11 @@ use("list_guild_bans", query={"limit": 50})
 add("delete_guild_role unused", role_id="{unused_role}")
 add("update_guild_role everyone", {"permissions": "1024"}, role_id="{guild}")
 add("search_guild_members no match", query={"query": NO_MATCH})
+add("search_my_guilds_members no match", query={"query": NO_MATCH})
 add("request_guild_members no match", IN_GUILD | {"query": NO_MATCH, "limit": 10}, **IN_GUILD)
+add("add_my_message_reaction role menu", message_id="{role_menu}", emoji_name="👍", by="member")
+add("accept_invite greeted", by="outsider", given="greeting", job="outbox")
+add("accept_invite greeted by DM", by="outsider", given="greeting_dm", job="outbox")
 add("find_guild_members first page", query={"query": ""})
 add("look_up_search_users no match", query={"query": NO_MATCH, **IN_GUILD})
 
@@ -173,6 +177,7 @@ for _job in ("expiry", "polls", "reminders", "scheduled-events", "scheduled-mess
 # Steps that the server takes later, or for another process
 for _name in ("fetch_member_ids", "judge_newcomers", "sweep_authors", "sweep_banned"):
     use(_name, by="system", **IN_GUILD)
+use("delete_abandoned_channel", by="system", given="abandoned_channel", **IN_GUILD)
 for _name in ("find_presence", "forget_channel_settings", "is_connected"):
     use(_name, by="system", user_id="{user}")
 use("fetch_members", {"user_ids": [1]}, by="system", **IN_GUILD)

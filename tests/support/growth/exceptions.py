@@ -28,7 +28,7 @@ LINEAR = {
     """,
     "It compares names. An index of them would cost every community memory.": """
         search_guild_members no match, request_guild_members no match, look_up_search_users,
-        find_accounts no match
+        find_accounts no match, search_my_guilds_members no match, search_my_guilds_members query
     """,
     "It lists the threads that the caller can see, which the search index doesn't know.": """
         guild_search, global_search
@@ -74,6 +74,7 @@ UNMEASURED = {
         link_identity, login_with_sso, prove_with_sso, register_with_sso, save_identity,
         start_my_sso, start_sso_login, sync_sso_member, update_identity
     """,
+    "It needs a website with a feed.": "post_feed_entry, set_feed_avatar",
     "It needs a GIF provider.": "create_gif_upload, search_gifs",
     "It needs the listeners or tasks of a running server.": """
         change_server_settings, check_voice, create_backup, create_backup_key, get_bot_gateway,
@@ -89,7 +90,8 @@ UNMEASURED = {
         create_recovery_key, delete_alert, download_guild_export, get_my_oauth2_authorization,
         get_openid_connect_userinfo, get_sticker_pack, get_voice_remote_status, login_with_code,
         login_with_passkey, prove_with_passkey, register_with_passkey, resend_verification,
-        send_voice_remote_signal, start_passkey_signup, take_account_back, verify_email
+        send_voice_remote_signal, set_voice_remote_activity, start_passkey_signup,
+        take_account_back, verify_email
     """,
     "It wraps an operation that is measured.": "call_in_console, export_guild_for_download",
     "It keeps the state of a call in memory, by its ID.": """
@@ -102,9 +104,7 @@ UNMEASURED = {
         find_activity, poll_member_lists, record_activity, resync_users, set_session_presence,
         set_session_presences, show_alerts, show_presence, start_session
     """,
-    "It serves another process of a cluster.": """
-        check_read_mark, claim_upload, save_last_seen, store_read_marks
-    """,
+    "It serves another process of a cluster.": "claim_upload, save_last_seen",
     "It continues an interrupted or refused step.": """
         discard_empty_thread, finish_restoring, finish_restoring_threads, note_refused_answer,
         repeat_refusals, repeat_reminders, resume_automod_action, resume_bulk_deletion,

@@ -70,6 +70,16 @@ async def enforce_rule(days: int, tenant: Tenant) -> int:
     return guild_id
 
 
+async def abandoned_channel(tenant: Tenant) -> int:
+    """Create a voice room, and leave it. Its grace period is over."""
+    channel_id = await tenant.id("temporary_channel")
+    aggregate = await tenant.app.leader.load_aggregate(await tenant.id("guild"))
+    (creator_id,) = aggregate.snapshot.voice_states
+    await tenant.call("request_voice_state", {"channel_id": None}, by=str(creator_id), **IN_GUILD)
+    aggregate.kept_until[channel_id] = 0.0
+    return channel_id
+
+
 async def next_month(tenant: Tenant) -> int:
     """Schedule a message, a reminder and an event, and wait until everything is due."""
     soon = timestamp(tenant.app.leader.wall_ms() + HOUR_MS)
@@ -85,6 +95,9 @@ GROWTH_RECIPES = {
     **ACCOUNT_RECIPES,
     "moderator": moderator,
     "next_month": next_month,
+    "abandoned_channel": abandoned_channel,
+    "greeting": result("put_guild_greeting", {"text": "Hi", "channel_id": "{channel}"}),
+    "greeting_dm": result("put_guild_greeting", {"text": "Hi"}),
     "lax_rule": partial(enforce_rule, 2000),
     "strict_rule": partial(enforce_rule, 1000),
     "deleted_forum": result("delete_channel", channel_id="{forum}"),

@@ -82,9 +82,9 @@ async def measure(server: SweptServer, tenant: Tenant, case: Case, meter: Meter)
         if case.request is not None:
             await tenant.send(case.request)
             await server.settle(runtime, CALL_S)
-        elif case.job:
+        if case.job:
             await server.run_jobs(runtime, JOBS[case.job])
-        else:
+        if case.login:
             await runtime.metadata.ready_data(await tenant.id(case.login))
     return work
 

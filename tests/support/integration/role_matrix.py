@@ -520,6 +520,15 @@ async def a_webhook(app: RoleMatrixEnv) -> dict[str, Any]:
     return {**token, "channel_id": created["channel_id"]}
 
 
+FEED = {"url": "https://feed.invalid/rss"}
+"""Link previews are off, so nothing requests it."""
+
+
+async def a_feed(app: RoleMatrixEnv) -> dict[str, Any]:
+    created = await app.do("POST", f"/channels/{await app.channel()}/feeds", **FEED)
+    return {"webhook_id": created["id"], "channel_id": created["channel_id"]}
+
+
 async def a_webhook_message(app: RoleMatrixEnv) -> dict[str, Any]:
     at = await a_webhook(app)
     path = "/webhooks/{webhook_id}/{webhook_token}?wait=true".format(**at)
@@ -533,6 +542,19 @@ def by_token(code: int) -> dict[str, int]:
 
 async def a_reaction(app: RoleMatrixEnv) -> dict[str, Any]:
     return {**await a_message(app), "emoji_name": "👍", "user_id": app.victim.id}
+
+
+async def a_role_offer(app: RoleMatrixEnv) -> dict[str, Any]:
+    role_id = await app.role()
+    options = [{"role_id": role_id, "emoji": {"name": "👍"}}]
+    return {**await a_message(app), "json": {"style": "reactions", "options": options}}
+
+
+async def a_role_menu(app: RoleMatrixEnv) -> dict[str, Any]:
+    at = await a_role_offer(app)
+    path = f"/channels/{at['channel_id']}/messages/{at['message_id']}/role-menu"
+    await app.do("PUT", path, **at["json"])
+    return {"message_id": at["message_id"]}
 
 
 async def many_messages(app: RoleMatrixEnv) -> dict[str, Any]:
@@ -728,6 +750,7 @@ REST: dict[str, Row] = {
     "send_voice_remote_signal": Row(
         dict.fromkeys(ROLES, 990050), body={"token": "x", "action": "press"}
     ),
+    "set_voice_remote_activity": Row(dict.fromkeys(ROLES, 990050), body={"token": "x"}),
     "get_voice_remote_status": Row(dict.fromkeys(ROLES, 990050), body={"token": "x"}),
     "update_voice_remote_status": Row(
         people(204), body={"in_call": True, "self_mute": False, "self_deaf": False}
@@ -893,6 +916,8 @@ REST: dict[str, Row] = {
     "list_recent_mentions": Row(people(200)),
     "list_contact_presences": Row(people(200)),
     "delete_recent_mention": Row(people(10008), prepare=a_message),
+    "restore_recent_mention": Row(people(10008), prepare=a_message),
+    "list_message_previews": Row(people(200), body={"channels": []}),
     "get_server_config": Row(people(200)),
     "search_gifs": Row(people(990201)),
     "list_my_gifs": Row(people(200)),
@@ -1046,8 +1071,18 @@ REST: dict[str, Row] = {
     "update_guild_welcome_screen": Row(in_guild(200), P.MANAGE_GUILD, {"description": "Hi"}),
     "get_guild_new_member_welcome": Row(in_guild(204, 204)),
     "put_guild_new_member_welcome": Row(in_guild(200), P.MANAGE_GUILD, {}),
+    "get_guild_greeting": Row(in_guild(204), P.MANAGE_GUILD),
+    "put_guild_greeting": Row(in_guild(200), P.MANAGE_GUILD, {"text": "Hi"}),
+    "delete_guild_greeting": Row(in_guild(204), P.MANAGE_GUILD),
     "get_guilds_onboarding": Row(in_guild(200, 200)),
     "put_guilds_onboarding": Row(in_guild(200), P.MANAGE_GUILD | P.MANAGE_ROLES, {"mode": 1}),
+    "list_role_menus": Row(in_guild(200), P.MANAGE_ROLES),
+    "put_role_menu": Row(
+        in_channel(200), P.MANAGE_ROLES | P.ADD_REACTIONS | READ, prepare=a_role_offer
+    ),
+    "delete_role_menu": Row(in_guild(204) | {"blind": 10008}, P.MANAGE_ROLES, prepare=a_role_menu),
+    "get_auto_role": Row(in_guild(200), P.MANAGE_ROLES),
+    "put_auto_role": Row(in_guild(200), P.MANAGE_GUILD | P.MANAGE_ROLES, {"role_id": None}),
     "get_onboarding_responses": Row(in_guild(200, 200) | {"bot": 20001}),
     "put_onboarding_responses": Row(
         in_guild(50035, 50035) | {"bot": 20001}, body={"onboarding_responses": []}
@@ -1123,11 +1158,13 @@ REST: dict[str, Row] = {
         {"status": "x"},
         a_voice,
     ),
+    "update_temporary_channel": Row(in_channel(50024), P.CONNECT, {}, a_voice),
     "get_call": Row(in_channel(50024, 50024), prepare=a_channel),
     "update_call": Row(in_channel(50024, 50024), body={}, prepare=a_channel),
     "ring_call": Row(in_channel(50024, 50024), body={}, prepare=a_channel),
     "stop_ringing": Row(in_channel(50024, 50024), body={}, prepare=a_channel),
     "look_up_search_users": Row(people(200)),
+    "search_my_guilds_members": Row(people(200), query={"query": "v"}),
     "global_search": Row(people(200), query={"content": "x"}),
     "guild_search": Row(in_guild(200, 200), query={"content": "x"}),
     "channel_search": Row(in_channel(200), READ, prepare=a_channel, query={"content": "x"}),
@@ -1200,6 +1237,11 @@ REST: dict[str, Row] = {
     "delete_webhook": Row(in_channel(204), P.MANAGE_WEBHOOKS, prepare=a_webhook),
     "delete_webhook_by_token": Row(by_token(204), prepare=a_webhook),
     "create_webhook": Row(in_channel(200), P.MANAGE_WEBHOOKS, {"name": "made"}, a_webhook),
+    "list_guild_feeds": Row(in_guild(200), P.MANAGE_WEBHOOKS, prepare=a_feed),
+    "preview_feed": Row(in_channel(200), P.MANAGE_WEBHOOKS, FEED, a_feed),
+    "create_feed": Row(in_channel(200), P.MANAGE_WEBHOOKS, FEED, a_feed),
+    "update_feed": Row(in_channel(200), P.MANAGE_WEBHOOKS, {"name": "x"}, a_feed),
+    "check_feed": Row(in_channel(200), P.MANAGE_WEBHOOKS, prepare=a_feed),
     "call_in_console": Row(people(990001), prepare=a_console_call),
     "put_import_piece": Row(people(990001), prepare=an_import_upload),
     "create_console_proof": Row(people(990001)),

@@ -6,7 +6,7 @@ A key is a regular expression for the first words of "OPERATION FIELD SOURCE KIN
 
 NOT_SWEPT = {
     r"\w+ query.(before|after|min_id|max_id)": "A cursor is only compared.",
-    r"create_(message|thread) \S+last_read_id": "A read position is only compared.",
+    r"create_(message|thread) \S+(last_read_id|written_after_id)": "A position is only compared.",
     r"\w+ \S+(custom_id|(components?|accessory|files|guild_folders).id)": "The client picks it.",
     r"(create_\w+|schedule_message|execute_webhook) \S+attachments.id": "It numbers a new file.",
     r"create_my_guild \S+": "The IDs are placeholders that link the parts of the request.",
@@ -53,6 +53,7 @@ IGNORED = {
     r"|undo_moderator_actions body.user_id"
     r"|delete_recent_messages body.user_id|prune_guild body.include_roles": "It is a filter.",
     r"(refresh_attachment_urls|bulk_delete_messages|act_on_guild_members|decide_raid_queue|ack_bulk"
+    r"|list_message_previews"
     r"|request_(guild_members|last_messages)|subscribe_guilds?|ring_call|stop_ringing) body\S+": (
         "A batch skips unknown items."
     ),
@@ -107,7 +108,7 @@ SHARED = {
     r"|create_guild_from_template) path.code": "The code is a link for strangers.",
     r"get_oauth2_request query.client_id": "Anyone can add a public bot.",
     r"invite_revoke path.code hidden": "MANAGE_GUILD covers all invites.",
-    r"(\w+_scheduled_message|delete_saved_message|delete_attachment|delete_recent_mention)"
+    r"(\w+_scheduled_message|delete_saved_message|delete_attachment|\w+_recent_mention)"
     r" path\S+ hidden": "The entry is the caller's own.",
     r"action_guild_join_request path.request_id hidden|claim_imported_author \S+ hidden": (
         "The object belongs to the guild, not to a channel."

@@ -9,7 +9,7 @@ from tests.support.actions.app import FakeClock
 from tests.support.integration.role_matrix import IMAGE
 from tests.support.samples.audio_video import wav
 from tests.support.samples.images import data_uri, still
-from tests.support.sweeps.recipes import IN_GUILD, LATER, NEW_PASSKEY, OF_BOT
+from tests.support.sweeps.recipes import IN_GUILD, LATER, NEW_PASSKEY, OF_BOT, ROLE_MENU
 from tests.support.sweeps.requests import Request as R  # noqa: N817
 from tests.support.sweeps.samples import MUTED, OVERWRITES
 
@@ -362,6 +362,16 @@ LIMITS = [
         1,
         R("update_channel", {"flags": 2}, channel_id="{post}"),
     ),
+    Limit(
+        "community.role_menus put_role_menu MAX_ROLE_MENUS",
+        2,
+        R("put_role_menu", ROLE_MENU, message_id="{member_message}", given="role_menu"),
+    ),
+    Limit(
+        "community.role_menus _check_reactions MAX_MESSAGE_REACTIONS",
+        2,
+        R("put_role_menu", ROLE_MENU, given="reaction"),
+    ),
     # Moderation
     twice(
         "moderation.automod_rules create_auto_moderation_rule MAX_KEYWORD_RULES",
@@ -551,6 +561,8 @@ LIMITS = [
         1,
         R("update_webhook", {"channel_id": "{target}"}),
     ),
+    twice("webhooks.feeds.manage create_feed MAX_FEEDS_PER_GUILD", R("create_feed")),
+    twice("webhooks.feeds.manage create_feed MAX_WEBHOOKS_PER_GUILD", R("create_feed")),
     Limit("webhooks.followers add_follower MAX_WEBHOOKS_PER_GUILD", 2, FOLLOW),
     Limit("bots.application_emojis create_application_emoji MAX_APPLICATION_EMOJIS", 2, APP_EMOJI),
     Limit(

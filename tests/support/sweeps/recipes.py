@@ -36,6 +36,7 @@ NEW_PASSKEY = (
 )
 IN_GUILD: dict[str, Any] = {"guild_id": "{guild}"}
 CLIENT = {"client_id": "{bot}", "client_secret": "{bot.token}"}
+ROLE_MENU = {"style": "reactions", "options": [{"role_id": "{role}", "emoji": {"name": "👍"}}]}
 INTERACTION = {"application_id": "{bot}", "channel_id": "{channel}"}
 CLICK = INTERACTION | {
     "type": 3,
@@ -164,6 +165,15 @@ async def answered(tenant: Tenant) -> Any:
         "create_interaction_response", {"type": 4, "data": TEXT}, file="files[0]", **path
     )
     return created
+
+
+@recipe
+async def temporary_channel(tenant: Tenant) -> int:
+    lobby = await tenant.call("create_guild_channel", {"type": 2, "creates_rooms": True})
+    id = await tenant.recipes["member"](tenant)
+    await tenant.call("request_voice_state", {"channel_id": lobby["id"]}, by=str(id), **IN_GUILD)
+    state = await tenant.call("get_self_voice_state", by=str(id))
+    return int(state["channel_id"])
 
 
 @recipe
@@ -333,6 +343,7 @@ RECIPES |= {
     "upload": upload,
     "forum_upload": lambda tenant: upload(tenant, "{forum}"),
     "reaction": after("emoji", "add_my_message_reaction", emoji_name="xx:{emoji}"),
+    "role_menu": after("message", "put_role_menu", ROLE_MENU),
     "saved": after("message", "save_message"),
     "pinned": after("message", "create_pin"),
     "scheduled": result("schedule_message", LATER),
@@ -364,6 +375,8 @@ RECIPES |= {
     # Webhooks and bots
     "webhook": result("create_webhook", NAMED),
     "forum_webhook": result("create_webhook", NAMED, channel_id="{forum}"),
+    "feed": result("create_feed", NAMED),
+    "forum_feed": result("create_feed", NAMED, channel_id="{forum}"),
     "webhook_message": result("execute_webhook", TEXT, file="files[0]"),
     "webhook_attachment": result(
         "get_webhook_message", pick="attachments.0", message_id="{webhook_message}"

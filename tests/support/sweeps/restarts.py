@@ -34,7 +34,6 @@ REFUSED_ON_NODES: list[tuple[dict[str, str], str]] = [
     ({"cluster.address": "127.0.0.1:{closed}"}, "cluster.address has changed"),
     ({"cluster.name": "other"}, "cluster.name has changed"),
     ({"cluster.key": "another-long-random-text"}, "cluster.key differs"),
-    ({"cluster.nodes": "127.0.0.1:{closed}"}, "No node in cluster.nodes responds"),
 ]
 
 TOLERATED = {
@@ -69,6 +68,7 @@ EXEMPT = {
     "a background task or an optional step uses it, and reports its failure": {
         "tls": "more_names acme_directory acme_root redirect",
         "network": "port_mapping lease_s",
+        "cluster": "nodes",
         "setup": "host",
         "storage": "search_bytes compact_hours",
         "backups": "at keep_days keep_weeks keep_months test_days s3_endpoint s3_region s3_key_id"

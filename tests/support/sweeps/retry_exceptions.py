@@ -7,7 +7,7 @@ WITHOUT_POLICY = {
         convert_image
         draw_totp_secret dry_run_auto_moderation_rule dry_run_permissions get_voice_remote_status
         greet_imported_author preview_channel_retention preview_guild_retention
-        check_login_code login_with_code refresh_attachment_urls
+        check_login_code list_message_previews login_with_code refresh_attachment_urls preview_feed
     """,
     "it sets a state, which a retry sets again or finds already set": """
         accept_invite ack_bulk ack_guild ack_message ack_my_cases ack_pins add_favorite_gif
@@ -15,7 +15,7 @@ WITHOUT_POLICY = {
         delete_application delete_guild_by_post delete_my_account disable_my_account logout
         logout_auth_sessions poll_expire register_device revoke_oauth2_token ring_call
         set_guild_mfa_level stop_ringing trigger_typing_indicator approve_login_code
-        claim_login_code remove_review_item
+        claim_login_code remove_review_item check_feed
     """,
     "nobody else sees its result, which expires unless it is used": """
         create_attachments create_console_proof create_gif_upload create_voice_remote_code
@@ -31,6 +31,6 @@ WITHOUT_POLICY = {
     "it replaces a secret that nobody has seen if the response was lost": "create_recovery_key",
     "its caller has no account, and the web client never retries it": """
         execute_github_compatible_webhook execute_slack_compatible_webhook execute_webhook
-        send_voice_remote_signal
+        send_voice_remote_signal set_voice_remote_activity
     """,
 }

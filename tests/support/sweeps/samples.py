@@ -31,6 +31,7 @@ from tests.support.sweeps.recipes import (
     OPTION_TYPES,
     POLL,
     PROOF,
+    ROLE_MENU,
     SELECT_TYPES,
     TEXT,
 )
@@ -42,6 +43,7 @@ FIELD_KINDS = {
     ".*channel(_ids?|s)": "target",
     ".*role(_ids?|s)": "role",
     ".*user_ids?|(author|owner|recipient|target)_id|members|mentions|recipients": "member",
+    "guest_ids": "member",
     ".*message_id|reply_to": "message",
     "guild_(id|checklists|positions)|restricted_guilds": "guild",
     ".*exception_ids": "exception",
@@ -134,6 +136,8 @@ add("create_poll_vote|get_answer_voters|poll_expire", message_id="{poll}")
 add("crosspost_message", channel_id="{news}", message_id="{news_message}")
 add("report_message", message_id="{member_message}")
 add("delete_recent_mention", message_id="{mention}")
+add("restore_recent_mention", message_id="{mention}")
+add("list_message_previews", {"channels": [{"channel_id": "{channel}", "after": "{message}"}]})
 add("(delete|list)_.*_reaction(s_by_emoji)?", emoji_name="xx:{emoji}", given="reaction")
 add("delete_saved_message", message_id="{saved}")
 add(".*delete_pin", message_id="{pinned}")
@@ -239,12 +243,16 @@ add(
     "update_guild_welcome_screen",
     {"welcome_channels": [{"channel_id": "{channel}", "description": "x", "emoji_id": "{emoji}"}]},
 )
+add("put_guild_greeting", {"text": "Hi", "channel_id": "{channel}"})
 add("put_guild_new_member_welcome", {"new_member_actions": GUIDE}, {"resource_channels": GUIDE})
 add(
     "put_guilds_onboarding",
     {},
     {"prompts": [{"id": "{prompt}", "title": "x", "options": [OPTION]}]},
 )
+add("put_role_menu", ROLE_MENU, {"options": [{"role_id": "{role}", **EMOJI}]})
+add("list_role_menus", given="role_menu")
+add("delete_role_menu", message_id="{role_menu}")
 add("put_onboarding_responses", {"onboarding_responses": ["{option}"]})
 add("submit_join_request", {"form_fields": [{"response": "x"}]}, by="applicant")
 add("delete_my_join_request", by="applicant", given="request")
@@ -262,6 +270,7 @@ add("(get|delete)_guild_scheduled_event")
 # Without a channel to check, only the guild's ID protects an event.
 add("(get|update|delete)_guild_scheduled_event", guild_scheduled_event_id="{external_event}")
 add("update_voice_channel_status", channel_id="{voice}")
+add("update_temporary_channel", {"locked": True}, channel_id="{temporary_channel}")
 add("get_self_voice_state", given="connected")
 add("update_self_voice_state", {"channel_id": "{stage}"}, given="on_stage")
 add("get_voice_state", user_id="{listener}")
@@ -296,6 +305,10 @@ add(
 )
 
 # Webhooks
+add("list_guild_feeds", given="feed")
+add("create_feed", {}, {"tag_id": "{tag}"}, channel_id="{forum}")
+add("update_feed|check_feed", webhook_id="{feed}")
+add("update_feed", {"tag_id": "{tag}"}, webhook_id="{forum_feed}")
 WEBHOOK_MESSAGE = "(get|update|delete)_webhook_message"
 
 add("execute_webhook", {}, MENTIONS, EMOJI_POLL)

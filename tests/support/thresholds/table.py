@@ -38,6 +38,8 @@ LOWERED = {
     "*.REMOVALS_PER_POST": FEW,
     "*.STATES_PER_RECORD": FEW,
     "*.READS_PER_TASK": FEW,
+    "*.MAX_QUEUED_BYTES": FEW_BYTES,
+    "*.MAX_GROUP_WRITES": 2,  # A group of one shares nothing.
     "*.FRAME_ITEMS": FEW,
     "*.SLICE_SIZE": FEW,
     "*.KEYS_PER_LINE": FEW,
@@ -79,7 +81,9 @@ LOWERED = {
     "*.MAX_RESERVED_IDS": FEW,
     "*.MAX_CHANNEL_LOOKUPS": FEW,
     "*.MAX_POSITIONS": FEW,
+    "*.MAX_PREPARED": FEW,
     "*.MAX_PRELOADS": FEW,
+    "*.MAX_RECENT_NONCES": FEW,
     "*.MAX_TRACKED_CHANNELS": FEW,
     "*.MAX_TRACKED_DEVICES": FEW,
     "*.MAX_TRACKED_SERVICES": FEW,
@@ -92,6 +96,7 @@ LOWERED = {
     "*INLINE*": NONE,
     "*LARGE_*": NONE,
     "*.BATCH_THRESHOLD": NONE,
+    "*.PREPARE_THRESHOLD": NONE,
     "*.MAX_SMALL_BATCH": FEW,
     "*.MAX_EAGER_SAVE_USERS": NONE,
     "*.MAX_CHANNEL_TAGS": NONE,
@@ -121,6 +126,7 @@ OTHER_NUMBERS = {
         *_PX *_HEIGHT *_DEPTH *_QUALITY *PORT *.EXIT_* *.SPAM_THRESHOLD *.MAX_RATIO
         *.FULL_VOLUME *._PEAK *_NITS *._THREAD_STARTER *.AVATAR_SIZE *.LOOP_STEPS_PER_REQUEST
         net.gateway.protocol.* net.gateway.websocket.frames.* store.messages.tombstones.[A-Z]*
+        net.cluster.channel_heads.SHARDS
     """,
     "It is the size of one text, file or buffer.": """
         *_LENGTH *_BYTES *_KIB *_CHARS *_CHARACTERS *CACHED_*_LENGTH *_DIGITS *.MAX_CODE_POINTS
@@ -142,7 +148,7 @@ OTHER_NUMBERS = {
         *.MAX_OPEN_EVENTS *.MAX_EXCEPTIONS *.MAX_FORMER_NAMES *.MAX_ACTIVE_PER_GUILD *.MAX_TOKENS
         *.MAX_JOINS_BY_ROLE *.MAX_REQUESTED_MEMBERS *.MAX_FILE_TYPES *.MAX_RECENT *.MAX_CHANNEL_PINS
         *.MAX_MENTIONED_USERS *.MAX_MESSAGE_REACTIONS *.MAX_CONNECTIONS *.MAX_HOURLY_*
-        *.FREE_GUESSES *DEVICES *.MAX_PHRASES core.moderation.automod.*.MAX_*
+        *.FREE_GUESSES *DEVICES *.MAX_FEEDS_PER_GUILD *.MAX_PHRASES core.moderation.automod.*.MAX_*
         net.gateway.member_lists.*.MAX_LISTS net.gateway.member_lists.subscriptions.*
         actions.moderation.undo.*.MAX_ACTIONS
     """,
@@ -153,7 +159,8 @@ OTHER_NUMBERS = {
         *.MAX_COPIES *.MAX_RESULTS *.MAX_DECISIONS *.MAX_MISSED_MESSAGES *.MAX_OVERFLOW_IDS
         *.TITLES_PER_SEARCH *.USERS_PER_LOOKUP actions.messages.user_lookup.* *.TAIL_ROWS
         actions.moderation.member_records.MAX_ACTIONS actions.moderation.undo.manual.MAX_ENTRIES
-        *.MAX_EMPTY_ROWS *.MIN_SUSPICIOUS_ROWS
+        *.MAX_EMPTY_ROWS *.MIN_SUSPICIOUS_ROWS *.MEMBERS_PER_SEARCH *.MAX_FEED_ENTRIES
+        *.MAX_REMEMBERED_ENTRIES
     """,
     "It bounds a backlog. Beyond it, work is dropped or a session starts over.": """
         *.MAX_KEYS *.MAX_PENDING_* *.MAX_QUEUED *.MAX_UNWRITTEN *.MAX_REVOKED *.MAX_RELAYED_PINGS

@@ -108,6 +108,8 @@ REVERTED = {
     "roles with their old permissions": "UPDATE roles SET permissions = 1",
     "channels with their old permissions": "UPDATE channels SET overwrites = '[]'",
     "commands with their old permissions": "UPDATE command_permissions SET overwrites = '[]'",
+    "role menus that are lost or reverted": "INSERT INTO role_menus"
+    " SELECT id, 1, 2, 3, 0, 0, '[]' FROM guilds",
     "AutoMod rules that are lost or reverted": "UPDATE automod_rules SET enabled = NOT enabled",
     "communities with their old owner": f"UPDATE guilds SET owner_id = {BOT}",
     "deleted communities that are back": "DELETE FROM guilds",

@@ -45,7 +45,7 @@ OMITTED = {
     "Message": "channel_id type flags tts mention_everyone mentions mention_roles call interaction"
     " forward moves public bridge keeps_unread",
     "MessageReference": "guild_id type",
-    "WebhookOrigin": "webhook_id application_id avatar creator_id",
+    "WebhookOrigin": "webhook_id application_id avatar creator_id is_greeting",
     "Attachment": "placeholder duration_ms animated waveform",
     "StickerItem": "id format_type",
     "Poll": "ends_at_ms multiselect counts result_id",

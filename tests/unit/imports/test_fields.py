@@ -58,9 +58,10 @@ FATES: list[tuple[str | type[Struct], type[Struct], dict[str, str]]] = [
         Guild,
         foreign.ForeignGuild,
         {
-            "converted": "icon banner",
+            "converted": "icon banner auto_role",
             "not exported, as the manual says": "splash discovery_splash home_header"
             " vanity_code widget_channel_id widget_code",
+            "not exported, or a file could send DMs in anybody's name": "greeting_sender_id",
             "temporary": "invites_disabled_until_ms dms_disabled_until_ms raid_detected_at_ms"
             " raid_until_ms raid_counts_from_ms",
         },

@@ -119,6 +119,7 @@ WRITTEN = {
     "message-v1-bridged.bin": structs.replace(PLAIN, bridge="inbound"),
     "message-v1-unread.bin": structs.replace(PLAIN, keeps_unread=True),
     "message-v1-webhook-creator.bin": structs.replace(PLAIN, via=WebhookOrigin(3, creator_id=4)),
+    "message-v1-greeting.bin": structs.replace(PLAIN, via=WebhookOrigin(3, is_greeting=True)),
     "message-v1-interaction-private.bin": structs.replace(
         PLAIN, interaction=InteractionRecord(id=5, type=5, user_id=9, trigger=ASKED, private=True)
     ),
@@ -135,7 +136,7 @@ TODAY = {
     "message-v1-spoken.bin",
     "message-v1-preview.bin",
     "message-v1-components.bin",
-    "message-v1-webhook-creator.bin",
+    "message-v1-greeting.bin",
     "message-v1-interaction-private.bin",
     "message-v1-poll.bin",
     "message-v1-forward.bin",

@@ -324,8 +324,11 @@ def test_a_cluster_names_the_setting_that_is_missing():
     for roles in (",", "gateway,cook"):
         with pytest.raises(ConfigError, match="at least one of gateway, rest, voice, jobs"):
             load(None, {**environ, "HEARTH_CLUSTER_ROLES": roles})
-    with pytest.raises(ConfigError, match=r"cluster\.address must be IP:PORT"):
-        load(None, {**environ, "HEARTH_CLUSTER_ADDRESS": "db1:7000"})
+    named = load(None, {**environ, "HEARTH_CLUSTER_ADDRESS": "Node-1.lan:7000"})
+    assert named.cluster.address == "node-1.lan:7000"
+    for address in ("node1", "10.0.0.256:7000", "[node1]:7000", "fd00::2:7000", "a..b:7000"):
+        with pytest.raises(ConfigError, match=r"cluster\.address must be HOST:PORT"):
+            load(None, {**environ, "HEARTH_CLUSTER_ADDRESS": address})
 
 
 def test_unreadable_files_are_rejected(tmp_path: Path):

@@ -1,7 +1,8 @@
-"""The container files and the release workflow match the product, and `make dist` adapts."""
+"""The container files, the chart and the workflow match the product, and `make dist` adapts."""
 
 import json
 import re
+import tarfile
 from contextlib import nullcontext
 from importlib import import_module
 from pathlib import Path
@@ -14,9 +15,15 @@ import yaml
 from hearth import __version__
 from hearth.cli import main
 from hearth.config import SECTIONS, env_var_name, load
+from hearth.config.load import SECRET_SETTINGS
 from tests.support.paths import ROOT
 
 PACKAGING = ROOT / "packaging"
+SETTINGS = {
+    env_var_name(name, key)
+    for name, section in SECTIONS.items()
+    for key in section.__struct_fields__
+}
 
 
 @pytest.fixture(autouse=True)
@@ -77,7 +84,7 @@ def test_the_compose_cluster_has_valid_settings_that_match_its_network() -> None
     assert len({*addresses}) == 3
     for node, address in zip(nodes, addresses, strict=True):
         cluster = load(environ=node["environment"]).cluster
-        assert (cluster.address, [*cluster.nodes]) == (address, addresses)
+        assert cluster.address == address
         port = node["environment"]["HEARTH_HTTP_LISTEN"].rpartition(":")[2]
         assert node["ports"] == [f"127.0.0.1:{port}:{port}/{kind}" for kind in ("tcp", "udp")]
 
@@ -111,17 +118,58 @@ def test_compose_waits_for_a_shutdown_as_long_as_systemd(service: dict[str, Any]
     assert f"\nTimeoutStopSec={seconds}\n" in (PACKAGING / "hearth.service").read_text()
 
 
-@pytest.mark.parametrize("path", ["packaging/compose.yaml", "docs/install/docker.md"])
-def test_environment_variables_are_settings(path: str) -> None:
-    settings = {
-        env_var_name(name, key)
-        for name, section in SECTIONS.items()
-        for key in section.__struct_fields__
+def test_the_chart_waits_for_a_shutdown_as_long_as_compose(service: dict[str, Any]) -> None:
+    seconds = service["stop_grace_period"].removesuffix("s")
+    template = (PACKAGING / "helm/templates/statefulset.yaml").read_text()
+    assert f" terminationGracePeriodSeconds: {seconds}\n" in template
+
+
+@pytest.mark.parametrize(
+    ("version", "semver"),
+    [("1.2.10", "1.2.10"), ("1.3.0.dev0", "1.3.0-dev.0"), ("1.3.0rc1+x1", "1.3.0-rc.1+x1")],
+)
+def test_the_chart_of_a_release_has_its_version_and_image(
+    tmp_path: Path, version: str, semver: str
+) -> None:
+    import_module("release.chart").write(version, 0, "ghcr.io/ann/chat", tmp_path)
+    with tarfile.open(tmp_path / f"hearth-{version}-chart.tgz") as archive:
+        chart = yaml.safe_load(archive.extractfile("hearth/Chart.yaml"))
+        values = yaml.safe_load(archive.extractfile("hearth/values.yaml"))
+    assert (chart["version"], chart["appVersion"]) == (semver, version.replace("+", "-"))
+    assert values["image"]["repository"] == "ghcr.io/ann/chat"
+
+
+def test_the_chart_refuses_each_secret_setting_in_its_values() -> None:
+    checks = (PACKAGING / "helm/templates/_checks.tpl").read_text()
+    (pattern,) = re.findall(r'\$secret := "(.*)"', checks)
+    secrets = {env_var_name(*setting) for setting in SECRET_SETTINGS}
+    assert {name for name in SETTINGS if re.match(pattern, name)} <= secrets
+    assert {name for name in secrets if not re.match(pattern, name)} == {
+        # A public key and a path.
+        "HEARTH_BACKUPS_PUBLIC_KEYS",
+        "HEARTH_BACKUPS_SFTP_KEY",
+        # The chart refuses a URL only if it has a password.
+        "HEARTH_OUTSIDE_PROXY",
+        "HEARTH_UPDATES_URL",
     }
+
+
+@pytest.mark.parametrize(
+    "path",
+    [
+        "packaging/compose.yaml",
+        "packaging/helm/values.yaml",
+        "packaging/helm/templates/_checks.tpl",
+        "packaging/helm/templates/_helpers.tpl",
+        "docs/install/docker.md",
+        "docs/install/kubernetes.md",
+    ],
+)
+def test_environment_variables_are_settings(path: str) -> None:
     used = set(re.findall(r"HEARTH_\w+", (ROOT / path).read_text()))
     used -= {"HEARTH_SECTION_KEY"}
     assert used
-    assert used <= settings
+    assert used <= SETTINGS
 
 
 def test_the_workflow_releases_every_architecture_with_an_update_url() -> None:

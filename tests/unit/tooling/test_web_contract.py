@@ -81,7 +81,7 @@ OPAQUE = [
     ("i18n/loading/assets.ts", "GET {}"),
     ("voice/playback/clip.ts", "GET {}"),
     ("voice/dave/loader.ts", "GET {}"),
-    ("voice/suppressor.ts", "GET {}"),
+    ("voice/suppression/download.ts", "GET {}"),
     ("worker/precache.ts", "GET {}"),
     *[("worker/shell.ts", "GET {}")] * 4,
 ]

@@ -1,5 +1,7 @@
 """The rule that places voice rooms on the nodes of a cluster."""
 
+from types import SimpleNamespace
+
 from msgspec.structs import replace
 
 from hearth.core.commits import Commit
@@ -62,6 +64,31 @@ def test_the_region_counts_more_than_avoiding_the_leader() -> None:
     assert nodes.choose_node(None, "own") == "far"
     assert nodes.choose_node("west", "far") == "own"
     assert nodes.choose_node("moon") == "far"
+
+
+def place(nodes: VoiceNodeRegistry, region: str | None, nearby: str | None, on: str = "") -> str:
+    """Place the room of a channel with this `rtc_region`. It may be `on` a node already."""
+    channels = {2: SimpleNamespace(rtc_region=region)}
+    snapshot = SimpleNamespace(channels=channels, voice_states={1: state(1, on)})
+    return nodes.place_room(snapshot, 2, nearby)
+
+
+def test_an_automatic_call_starts_near_its_first_caller() -> None:
+    nodes = steady(OWN, FAR)
+    for automatic in (None, "us-west"):  # Bots name Discord's regions.
+        assert [place(nodes, automatic, at) for at in ("west", "east")] == ["own", "far"]
+    assert place(nodes, "east", "west") == "far"
+    assert place(nodes, None, "a region without voice") == "far"
+
+
+def test_an_automatic_call_stays_in_its_region_while_that_has_a_node() -> None:
+    assert place(steady(OWN, FAR), None, "east", on="own") == "own"
+    nodes = steady(OWN, ONE, FAR)
+    assert place(nodes, None, None, on="own") == "one"
+    run(nodes, 2, OWN, FAR)
+    assert place(nodes, None, None, on="one") == "own"
+    run(nodes, 4, FAR)
+    assert place(nodes, None, None, on="own") == "far"
 
 
 def test_rooms_leave_a_silent_region_and_return_once_it_is_steady() -> None:

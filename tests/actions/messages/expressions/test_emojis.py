@@ -148,3 +148,11 @@ async def test_invalid_emojis_are_rejected(
     assert list(caught.value.extra["errors"]) == [field]
     assert caught.value.extra["errors"][field]["_errors"][0]["code"] == code
     assert app.take_events() == []
+
+
+async def test_an_emoji_can_be_edited_after_its_role_is_deleted(app: AppHarness) -> None:
+    where = {"guild_id": GUILD, "emoji_id": int((await make(app, roles=[MODS]))["id"])}
+    await app.call("delete_guild_role", ANN, guild_id=GUILD, role_id=MODS)
+    emoji = await app.call("update_guild_emoji", ANN, {"name": "renamed"}, **where)
+    assert emoji["roles"] == [str(MODS)]
+    app.take_events()

@@ -108,7 +108,9 @@ ROUTES = {
     Access.CONSOLE_LINK: "check_claim_link register register_with_passkey register_with_sso",
     Access.EXPORT_LINK: "download_guild_export",
     Access.AUTHORIZATION: "create_oauth2_token revoke_oauth2_token",
-    Access.VOICE_REMOTE: "pair_voice_remote send_voice_remote_signal get_voice_remote_status",
+    Access.VOICE_REMOTE: """
+        pair_voice_remote send_voice_remote_signal get_voice_remote_status set_voice_remote_activity
+    """,
     Access.INVITE: "invite_resolve",
     Access.WEBHOOK: """
         execute_webhook execute_slack_compatible_webhook execute_github_compatible_webhook
