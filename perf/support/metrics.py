@@ -44,6 +44,7 @@ _UPLINK = "audio lost or late, and frame rate, worst viewer"
 _YEAR = "1 million messages, 10,000 files"
 _LIVED_IN = "three years old, 100,000 members, 21,000 threads"
 _COSTS = "CPU of leaders / workers / Cassandra / PostgreSQL / Valkey"
+_SPEECH_CASES = "speech: clean / quiet / with typing / with a fan"
 _TUNNEL = "HTTPS only, {}: Chromium / Firefox"
 _PHONE = "9 Mbit/s, 170 ms, 4× CPU throttling"
 
@@ -201,6 +202,20 @@ METRICS = {
     "speech.silence": MetricLabel(
         VOICE, "a change of network: Chromium / Firefox / WebSocket", "silence", "s"
     ),
+    "microphone.open": MetricLabel(VOICE, "noise alone: typing / a fan", "microphone open", "%"),
+    "microphone.open.voices": MetricLabel(VOICE, "other voices alone", "microphone open", "%"),
+    "microphone.cut": MetricLabel(VOICE, _SPEECH_CASES, "speech cut", "%"),
+    "microphone.cut.first": MetricLabel(VOICE, _SPEECH_CASES, "first syllables cut", "%"),
+    "microphone.cut.other": MetricLabel(
+        VOICE, "laughter / whispers / singing / music, without music mode", "sound cut", "%"
+    ),
+    "microphone.pesq.clean": MetricLabel(VOICE, "a quiet room", "speech quality", "PESQ"),
+    "microphone.pesq.typing": MetricLabel(VOICE, "speech with typing", "speech quality", "PESQ"),
+    "microphone.pesq.other": MetricLabel(
+        VOICE, "speech with a fan / with other voices", "speech quality", "PESQ"
+    ),
+    "microphone.delay": MetricLabel(VOICE, "noise suppression and the gate", "delay", "ms"),
+    "microphone.cpu": MetricLabel(VOICE, "noise suppression and the gate", "CPU", "% of a core"),
     "tunnel.join": MetricLabel(VOICE, _TUNNEL.format("first join"), "click to first sound", "s"),
     "tunnel.delay": MetricLabel(
         VOICE, _TUNNEL.format("40 ms round trip"), "mouth-to-ear delay", "ms"
@@ -216,7 +231,7 @@ METRICS = {
     ),
     **{
         f"interactions.{kind}": MetricLabel(
-            CLIENT, "demo community, 4× CPU throttling", f"p95 to paint {result}", "ms"
+            CLIENT, "busy account, 4× CPU throttling", f"p95 to paint {result}", "ms"
         )
         for kind, result in {
             "keystroke": "a keystroke",
@@ -289,6 +304,12 @@ METRICS = {
     ),
     "scaleout.lease_renewal": MetricLabel(
         CLUSTER, "200 leaders, after 30 s of a backup", "CPU per lease renewal / 20 leaders", "×"
+    ),
+    "scaleout.distant_engines": MetricLabel(
+        CLUSTER,
+        "24 guilds of one leader, 2 ms to the engines",
+        "changes per second / no delay",
+        "×",
     ),
     "outage.kill": MetricLabel(CLUSTER, "leader is killed", "chat downtime", "s"),
     **{

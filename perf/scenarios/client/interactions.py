@@ -21,7 +21,7 @@ from perf.scenarios.client.cold_load import CPU_SLOWDOWN, open_channel, throttle
 from perf.scenarios.client.switching import ROW_PAIRS, measure_switching
 from perf.support.harness import BenchmarkError, format_spread, free_port, median, progress
 from perf.support.registry import Result, Scale, scenario
-from tests.demo.content import MEMBER
+from tests.demo.content import COMMUNITY, MEMBER
 from tests.support.e2e.browser import CHROMIUM, CHROMIUM_ARGS
 from tests.support.harness import PASSWORD
 from tests.support.paths import ROOT
@@ -59,7 +59,7 @@ IDLE_JS = """async () => {
 
 @dataclass
 class DemoServer:
-    """A running `make demo`, as its ordinary member sees it."""
+    """A running `make demo`, as its busy member sees it."""
 
     port: int
     token: str = ""
@@ -78,7 +78,8 @@ class DemoServer:
     def log_in(self) -> None:
         """Log in and mark the channels as read, so that every round opens the same messages."""
         self.token = self.call("/auth/login", {"login": MEMBER, "password": PASSWORD})["token"]
-        guild = self.call("/users/@me/guilds")[0]["id"]
+        guilds = self.call("/users/@me/guilds")
+        guild = next(one["id"] for one in guilds if one["name"] == COMMUNITY)
         for channel in self.call(f"/guilds/{guild}/channels"):
             if channel["name"] in CHANNELS:
                 self.paths[channel["name"]] = f"/channels/{guild}/{channel['id']}"
@@ -96,7 +97,7 @@ def interactions(scale: Scale) -> list[Result]:
 @contextmanager
 def _demo() -> Generator[DemoServer]:
     server = DemoServer(free_port())
-    command = [sys.executable, "-m", "tests.demo", "--port", str(server.port)]
+    command = [sys.executable, "-m", "tests.demo", "--busy", "--port", str(server.port)]
     env = os.environ | {"PYTHONPATH": str(ROOT)}
     with subprocess.Popen(command, cwd=ROOT, env=env, stdout=subprocess.PIPE, text=True) as process:
         try:

@@ -176,7 +176,8 @@ def _measure(dataset: Dataset, users: dict[str, list[SeededUser]]) -> dict[str, 
     rounds=1,
 )
 def cold_logins(scale: Scale) -> list[Result]:
-    dataset, size = Dataset(), scale.of(40, 4)
+    # The free heap of a new worker would hide much of the memory of fewer logins.
+    dataset, size = Dataset(), scale.of(160, 4)
     users = {mix: [dataset.add_user(tiers) for _ in range(size)] for mix, tiers in MIXES.items()}
     # These logins take little memory, so it takes more of them to see it.
     owner = dataset.add_user(SHARED_TIERS)

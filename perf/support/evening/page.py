@@ -28,6 +28,9 @@ from perf.support.seed import API
 TIMEOUT_S = 60
 MARK_DELAY_S, MIN_MARK_INTERVAL_S, QUIET_CHANNEL_S, MARK_TIMEOUT_S = 3, 1.5, 60, 4
 HIDDEN_DELAY_S = 30
+FIRST_SAVE_DELAY_S, MAX_SAVE_DELAY_S = 1, 120
+"""The wait before a page saves its channel in the account. It doubles with each save."""
+
 MAX_OFFLINE_CHANNELS = 10
 MAX_CONNECTIONS = 6
 WORKER_CONNECTIONS = 3
@@ -92,8 +95,13 @@ class _ReadStates(Struct):
     version: int
 
 
+class _Settings(Struct):
+    last_channel_id: str | None = None
+
+
 class _Ready(Struct):
     user: _Entity
+    user_settings: _Settings
     guilds: list[Guild]
     read_state: _ReadStates
     guild_parts: list[dict[str, Raw]] = []
@@ -209,6 +217,9 @@ class Page:
         self._viewed: str | None = None
         self._left_at: dict[str, float] = {}
         self._stale = set[str]()
+        self._saved_channel: str | None = None
+        self._save_delay_s = FIRST_SAVE_DELAY_S
+        self._is_save_planned = False
 
     @property
     def is_ready(self) -> bool:
@@ -243,6 +254,7 @@ class Page:
         pool_probe = self._exchange("HEAD", "/", dict(FETCH_HEADERS), b"")
         _, body, _ = await asyncio.gather(self._connect(), early_page, pool_probe)
         self._cache_page(channel, body)
+        self._plan_save()
         self._update_subscriptions()
         await asyncio.gather(
             self._fetch_messages(channel),
@@ -263,6 +275,7 @@ class Page:
 
     async def switch(self, channel: str) -> None:
         self.channel = channel
+        self._plan_save()
         self._update_subscriptions()
         await self._show_channel()
         await self._fetch_details()
@@ -273,7 +286,10 @@ class Page:
     async def post(self, content: str, nonce: str) -> None:
         body = {"content": content, "nonce": nonce, "enforce_nonce": True}
         body |= {"archive_consent": False, "bridge_consent": False}
-        body["last_read_id"] = str(self._read.get(self.channel, 0))
+        last_shown = self._newest[self.channel] if self.channel in self._cached else 0
+        body["last_read_id"] = str(max(self._read.get(self.channel, 0), last_shown))
+        if last_shown:
+            body["written_after_id"] = str(last_shown)
         await self._persist(POST_RETRY_S, "POST", f"/channels/{self.channel}/messages", body)
 
     async def react(self, emoji: str) -> None:
@@ -285,6 +301,7 @@ class Page:
         self.is_watching = False
         self._send_presence()
         self._flush_marks()
+        self._save_channel()
         self._timers.set(self._update_subscriptions, HIDDEN_DELAY_S)
 
     async def come_back(self) -> None:
@@ -325,7 +342,7 @@ class Page:
             headers |= {"Authorization": self.token, "X-Hearth-Lean": "1"}
         if json is not None:
             headers["Content-Type"], body = "application/json", msgspec.json.encode(json)
-        if method == "PUT":
+        if method in ("PUT", "PATCH"):
             headers["X-Hearth-Change"] = f"{random.getrandbits(64):016x}"
         if isinstance(json, dict) and "nonce" in json:
             headers["Idempotency-Key"] = json["nonce"]
@@ -534,6 +551,25 @@ class Page:
         body = await self._get(f"/guilds/{guild_id}/application-command-index?{query}")
         self._command_versions[guild_id] = msgspec.json.decode(body)["version"]
 
+    # The channel that a new device opens
+
+    def _plan_save(self) -> None:
+        if not self._is_save_planned:
+            self._is_save_planned = True
+            self._timers.set(self._save_channel, self._save_delay_s)
+
+    def _save_channel(self) -> None:
+        if not self._is_save_planned:
+            return
+        self._is_save_planned = False
+        self._timers.cancel(self._save_channel)
+        if self.channel == self._saved_channel or not self.is_ready:
+            return
+        self._save_delay_s = min(2 * self._save_delay_s, MAX_SAVE_DELAY_S)
+        body = {"last_channel_id": self.channel}
+        save = partial(self.request, "PATCH", "/users/@me/settings", body)
+        self.tasks.create_task(_run_in_turn(save))
+
     # Read marks
 
     def _mark_read(self, is_mention: bool = False) -> None:
@@ -641,6 +677,9 @@ class Page:
             case "CHANNEL_HEADS_UPDATE":
                 for channel, message_id in msgspec.json.decode(data).items():
                     self._note_head(channel, int(message_id or 0))
+            case "USER_SETTINGS_UPDATE":
+                settings = msgspec.json.decode(data, type=_Settings)
+                self._saved_channel = settings.last_channel_id or self._saved_channel
             case "FOCUS_UPDATE":
                 self._on_focus(msgspec.json.decode(data))
             case "READ_MARKS_STORED" if msgspec.json.decode(data) == self._mark_nonce:
@@ -653,6 +692,7 @@ class Page:
     def _on_ready(self, ready: _Ready) -> None:
         self.user_id, self._read_version = ready.user.id, ready.read_state.version
         self._read = {row.id: int(row.last_message_id or 0) for row in ready.read_state.entries}
+        self._saved_channel = ready.user_settings.last_channel_id
         known, self.parts = self.parts, {}
         for guild, parts in zip(ready.guilds, ready.guild_parts, strict=False):
             for key, text in parts.items():

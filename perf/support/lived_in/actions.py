@@ -12,14 +12,18 @@ from typing import NamedTuple
 from hearth.core.ids import first_id
 from hearth.core.operator.exports import FAILED
 from hearth.core.permissions import DEFAULT_PERMISSIONS, P
-from perf.support.harness import BenchmarkError
+from perf.support.harness import BenchmarkError, free_port
 from perf.support.lived_in.probe import READ_WINDOWS, TIMEOUT_S, WRITE_WINDOWS, Probe
-from perf.support.lived_in.server import JOBS
+from perf.support.lived_in.server import FEEDS, JOBS
+from tests.support.feed_site import item, rss, serve_feeds
 from tests.support.harness import PASSWORD, Client, Gateway
 
 WATCHERS = 20
 WEEK_S = 7 * 86_400
 BULK_SIZE = 200
+MENU_CLICKS = 1000
+MENU_CLICKS_S = 15
+"""The goal is a minute. A faster pace is harder on the server, and keeps the benchmark short."""
 
 OWNER_EXPORT, OPERATOR_EXPORT = "export by the owner", "export by the operator"
 DELETE_COMMUNITY = "delete the community"
@@ -36,7 +40,19 @@ class Action(NamedTuple):
 
 def list_actions(probe: Probe) -> Iterator[Action]:
     """Yield all actions."""
-    for group in (_logins, _reads, _posts, _edits, _operator, _exports, _removals, _jobs, _endings):
+    for group in (
+        _logins,
+        _reads,
+        _posts,
+        _role_menus,
+        _edits,
+        _operator,
+        _exports,
+        _feeds,
+        _removals,
+        _jobs,
+        _endings,
+    ):
         yield from group(probe)
 
 
@@ -184,6 +200,50 @@ def _posts(probe: Probe) -> Iterator[Action]:
     yield Action("change the busy member's status", go_idle)
 
 
+async def _use_role_menu(probe: Probe, style: str) -> None:
+    """Post a menu with two exclusive roles, and let the crowd switch between them."""
+    channel_id, emojis = probe.manifest.channels[0], ("🍎", "🐳")
+    call, messages = partial(probe.call, "owner"), f"/channels/{channel_id}/messages"
+    roles = f"/guilds/{probe.manifest.guild}/roles"
+    role_ids = [(await call("POST", roles, {"permissions": 0}))["id"] for _ in emojis]
+    message = await call("POST", messages, {"content": "Pick"})
+    options = [
+        {"role_id": id, "emoji": {"name": name}} for id, name in zip(role_ids, emojis, strict=True)
+    ]
+    menu = {"style": style, "single_select": True, "options": options}
+    await call("PUT", f"{messages}/{message['id']}/role-menu", menu)
+
+    async def click(number: int) -> None:
+        turn, index = divmod(number, len(probe.crowd))
+        client, choice = probe.crowd[index], turn % 2
+        if style == "reactions":
+            path = f"{messages}/{message['id']}/reactions/{emojis[choice]}/@me"
+            response = await client.call("PUT", path)
+        else:
+            custom_id = f"role-menu:{role_ids[choice]}"
+            body = {
+                "type": 3,
+                "application_id": message["author"]["id"],
+                "channel_id": str(channel_id),
+                "message_id": message["id"],
+                "data": {"component_type": 2, "custom_id": custom_id, "values": ["on"]},
+            }
+            response = await client.post("/interactions", body)
+        if response.status >= 300:
+            raise BenchmarkError(f"a click on a role menu: {response.status} {response.body}")
+
+    async with asyncio.TaskGroup() as clicks:
+        for number in range(MENU_CLICKS):
+            clicks.create_task(click(number))
+            await asyncio.sleep(MENU_CLICKS_S / MENU_CLICKS)
+
+
+def _role_menus(probe: Probe) -> Iterator[Action]:
+    for style in "buttons", "reactions":
+        name = f"{MENU_CLICKS:,} clicks on a role menu's {style}"
+        yield Action(name, partial(_use_role_menu, probe, style))
+
+
 def _edits(probe: Probe) -> Iterator[Action]:
     manifest = probe.manifest
     guild, role = f"/guilds/{manifest.guild}", str(manifest.roles[0])
@@ -273,6 +333,39 @@ def _exports(probe: Probe) -> Iterator[Action]:
     for name in ("regular", "busy"):
         export = partial(probe.admin, "export_user", {"user": name})
         yield Action(f"export the data of {name}", export)
+
+
+def _feeds(probe: Probe) -> Iterator[Action]:
+    channels, port = probe.manifest.channels, free_port()
+    count = min(FEEDS, 10 * len(channels))
+    text = f"<description>{'Some words about clay. ' * 80}</description>"
+    started = time.time()
+
+    async def add() -> None:
+        for index in range(count):
+            path = f"/channels/{channels[index % len(channels)]}/feeds"
+            await probe.call("owner", "POST", path, {"url": f"http://127.0.0.1:{port}/feed"})
+
+    async def check(newest: int) -> None:
+        async with serve_feeds(port) as site:
+            numbers = range(newest, newest - 20, -1)
+            site.pages["/feed"] = rss(*(item(str(n), started + n, more=text) for n in numbers))
+            await probe.command("skip 1200")
+            await probe.command(f"feeds {site.host}")
+        feeds = await probe.call("owner", "GET", f"/guilds/{probe.manifest.guild}/feeds")
+        if len(site.log) != count or not all(feed["checked_at"] for feed in feeds):
+            raise BenchmarkError(f"{count} feeds have sent {len(site.log)} requests")
+
+    async def post() -> None:
+        await check(1)
+        (message,) = await probe.call("owner", "GET", f"/channels/{channels[0]}/messages?limit=1")
+        if "webhook_id" not in message:
+            raise BenchmarkError("a feed has not posted its entry")
+
+    yield Action("feeds, adding them", add)
+    yield Action("feeds, first check", partial(check, 0))
+    yield Action("feeds, all unchanged", partial(check, 0))
+    yield Action("feeds, all with a new entry", post)
 
 
 def _removals(probe: Probe) -> Iterator[Action]:

@@ -9,8 +9,12 @@ from typing import Any
 
 from msgspec.structs import replace
 
+from hearth.actions.webhooks.feeds import manage
 from hearth.core.moderation.retention import models as retention
+from hearth.net.outbound.policy import OutboundPolicy
+from hearth.net.outbound.previews import HttpWebClient
 from hearth.runtime.runtime import Runtime
+from hearth.runtime.state import feeds
 from hearth.server import jobs, leader_services
 from hearth.server.scheduler import Job, start_job
 from hearth.util.clock import SystemClock
@@ -18,6 +22,8 @@ from hearth.util.memory import load_malloc_trim
 from perf.support.instrumented_server import run_instrumented
 
 TICK_S = 0.005
+
+FEEDS = 500
 
 JOBS = {
     job.name: job
@@ -28,7 +34,7 @@ JOBS = {
 
 
 class Controller:
-    """Obeys `job NAME`, `evict`, `reclaim` and `skip SECONDS`."""
+    """Obeys `job NAME`, `feeds HOST`, `evict`, `reclaim` and `skip SECONDS`."""
 
     runtime: Runtime
 
@@ -50,12 +56,21 @@ class Controller:
         jobs.RECLAIM_INTERVAL_S = jobs.DAY_S
         SystemClock.wall = lambda _: time.time() + self.skipped_s
         retention.GRACE_MS = 0  # It counts uptime, which `skip` leaves alone.
+        # One community and one site stand in for many.
+        manage.MAX_FEEDS_PER_GUILD = FEEDS
+        feeds.MAX_CONCURRENT_PER_HOST = feeds.MAX_CONCURRENT_CHECKS
+        feeds.MAX_CONCURRENT_PER_GUILD = feeds.MAX_CONCURRENT_CHECKS
 
     async def obey(self, line: str) -> None:
         """Run one command."""
         match line.split():
             case ["job", name]:
                 await self._run_job(JOBS[name])
+            case ["feeds", host]:
+                self.runtime.feeds.web = HttpWebClient(OutboundPolicy([host]))
+                await self._run_job(JOBS["feeds"])
+                await self.runtime.tasks.wait("feed")
+                self.runtime.feeds.web = None
             case ["evict"]:
                 self.runtime.evict([*self.runtime.aggregates])
             case ["reclaim"]:

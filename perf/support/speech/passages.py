@@ -30,7 +30,7 @@ def _decode(path: Path) -> "array[int]":
     return samples
 
 
-def _find_prompts(voice: str) -> list[Path]:
+def find_prompts(voice: str) -> list[Path]:
     paths = sorted((PROMPTS / voice).glob("*.g722"))
     long = [path for path in paths if path.stat().st_size > SPEECH_S * G722_BYTES_PER_S]
     if not long:
@@ -42,7 +42,7 @@ def load(count: int) -> "array[int]":
     """Return the samples of different passages, in which the voices take turns."""
     samples = array("h")
     for number in range(count):
-        prompts = _find_prompts(VOICES[number % len(VOICES)])
+        prompts = find_prompts(VOICES[number % len(VOICES)])
         # Each language has the same prompts, so the voices take different ones.
         samples += _decode(prompts[number % len(prompts)])[: SPEECH_S * SAMPLE_RATE]
         samples += array("h", [0]) * ((PASSAGE_S - SPEECH_S) * SAMPLE_RATE)
