@@ -14,6 +14,9 @@ SCREENSHOTS = os.environ.get("HEARTH_SHOTS")
 WINDOWS = (360, 740, "dark"), (1280, 800, "light")
 PHONE = {"viewport": {"width": 360, "height": 740}, "has_touch": True, "is_mobile": True}
 
+# Keys and taps fire `click` too, unlike pointer events.
+COUNT_CLICKS = "window.clicks = 0; addEventListener('click', () => clicks++, true)"
+
 
 @scenario
 async def test_an_owner_offers_roles_and_a_member_picks_them(
@@ -51,7 +54,7 @@ async def test_an_owner_offers_roles_and_a_member_picks_them(
     await page.get_by_role("button", name="Den", exact=True).click()
     await page.get_by_role("menuitem", name="Community settings").click()
     await page.get_by_role("link", name="Integrations").click()
-    await page.evaluate("window.clicks = 0; addEventListener('pointerup', () => clicks++, true)")
+    await page.evaluate(COUNT_CLICKS)
     await page.get_by_role("button", name="Create role menu").click()
     for name in "Potter", "Художник":
         await dialog.get_by_role("checkbox", name=name).check()
