@@ -118,3 +118,12 @@ def test_no_stylesheet_uses_has_on_the_whole_page() -> None:
     selector = re.compile(r"(#root\)?|:root|(?<![.\w])(html|body)):has\(")
     sheets = (WEB / "src").rglob("*.css")
     assert not [path.name for path in sheets if selector.search(path.read_text())]
+
+
+def test_sibling_selectors_name_a_class_or_an_attribute() -> None:
+    """With `li + li` in any sheet, each insertion makes Chromium restyle the parent's every `li`."""
+    bare = r"[a-z*:][\w:-]*"
+    selector = re.compile(rf"(?<=[ (]){bare} [+~] {bare}(?=[ ,)].*[{{,]$| {{$)", re.MULTILINE)
+    sheets = (WEB / "src").rglob("*.css")
+    found = {path.name: hits for path in sheets if (hits := selector.findall(path.read_text()))}
+    assert not found, "Name one on the left, or use :not(:first-child)."
