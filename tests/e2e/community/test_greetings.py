@@ -119,6 +119,9 @@ async def test_moderators_commands_open_dialogs(
     await expect(page.get_by_text("You can't use /kick on ann.")).to_be_visible()
 
     bob = await WebUser.open(browser, server, "bob", path=path)
+    # Enter does nothing until the page knows whether a bot has this command.
+    await bob.page.locator("[data-composer]").fill("/ban")
+    await expect(bob.page.get_by_role("option")).to_contain_text(["The bot's own"])
     await bob.say("/kick ann")
     await expect(bob.page.get_by_text("You can't use /kick here.")).to_be_visible()
 
