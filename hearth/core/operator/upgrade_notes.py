@@ -10,10 +10,6 @@ from collections.abc import Iterable
 from posixpath import normpath
 
 NOTES: dict[int, tuple[str, ...]] = {
-    85: (
-        "A cluster's subscriptions to Valkey use the RESP3 protocol. If you have renamed the"
-        " `HELLO` command, or use a proxy that lacks it, [change that](../scale/valkey.md) first.",
-    ),
     77: (
         "Version 0.1.0 printed no upgrade notes. If you have upgraded this server before, read the"
         " [notes of the older formats](upgrade-notes.md) once. One of them keeps secret upload URLs"

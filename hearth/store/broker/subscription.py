@@ -73,9 +73,9 @@ class ValkeySubscription:
         calls: Sequence[Command],
         script: Script,
     ) -> list[Any]:
-        """Subscribe, and then run a script, in one round trip.
+        """Subscribe, and then run a script, so that no entry falls between the two.
 
-        Both use the same connection, so no entry can fall between a position and the subscription.
+        With RESP3, they share a connection and a round trip. Otherwise, the script waits for PING.
         """
         client = self._client
         with client.reporting():
@@ -85,7 +85,7 @@ class ValkeySubscription:
             shard.topics |= channels
             shard.unwanted.difference_update(channels)
             running = client.execute_on(shard.connection, calls, script)
-            if commands:
+            if commands or shard.connection.protocol < 3:
                 subscribing = shard.connection.execute([*commands, (b"PING",)])
                 _, replies = await asyncio.gather(subscribing, running)
             else:
@@ -115,7 +115,10 @@ class ValkeySubscription:
                 if host not in self._shards:
                     canary = Topic("canary", partition_of(topic.id))
                     [position] = await self._read_positions([canary], self._client.execute)
-                    connection = await self._client.connect(host, protocol=3)
+                    try:
+                        connection = await self._client.connect(host, protocol=3)
+                    except StorageOpenError:  # A proxy may lack HELLO, and operators can rename it.
+                        connection = await self._client.connect(host)
                     shard = _Shard(connection, canary, position)
                     connection.on_push = partial(self._on_push, shard)
                     connection.on_close = partial(self._on_close, shard)

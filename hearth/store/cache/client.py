@@ -87,8 +87,10 @@ class ValkeyClient:
     ) -> list[Any] | None:
         """Run a script behind the earlier commands of a connection from `connect`.
 
-        Return None if that fails in a way that `execute` can repair or explain.
+        Return None if that is impossible, or fails in a way that `execute` can repair or explain.
         """
+        if connection.protocol < 3:
+            return None
         primary = self._primaries.get(connection.host)
         if primary is None or primary.info.get("run_id") != connection.info.get("run_id"):
             return None

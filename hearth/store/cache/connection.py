@@ -59,6 +59,7 @@ class ValkeyConnection:
 
     def __init__(self, servers: ValkeyOptions, host: ValkeyHost, protocol: int = 2) -> None:
         self.host = host
+        self.protocol = protocol
         self.info: dict[str, str] = {}
         """The parsed INFO response."""
         self.on_push: Callable[[list[Any]], None] | None = None

@@ -269,6 +269,16 @@ async def test_no_entry_falls_between_a_position_and_its_subscription(valkey: Va
     assert len({each["client_port"] for each in commands}) == 1
 
 
+async def test_a_server_without_resp3_delivers_entries(tmp_path: Path) -> None:
+    with Valkey(tmp_path, "--rename-command", "HELLO", "") as server:
+        async with aclosing(ValkeyUser(server)) as user:
+            await user.subscription.subscribe([ONE])
+            position = await user.say(ONE, b"pushed")
+            assert (await user.subscription.subscribe([ONE, TWO]))[0] == position
+            await user.subscription.ping()
+            assert (user.entries, user.resets) == ([(ONE, position, b"pushed")], [])
+
+
 async def test_a_push_may_be_a_subclass_of_list(
     valkey: Valkey, monkeypatch: pytest.MonkeyPatch
 ) -> None:
