@@ -187,13 +187,31 @@ async def probe_links(addresses: Set[NodeAddress], wait_s: float) -> dict[NodeAd
         return failures
 
 
-async def time_handshake(address: NodeAddress) -> float | None:
-    """Return the kernel's round-trip time to any TCP server, or None if it doesn't answer."""
+async def time_handshake(address: NodeAddress, *, with_tls: bool = False) -> float | None:
+    """Return the kernel's round-trip time to any TCP server, or None if it doesn't answer.
+
+    `with_tls` adds a TLS handshake afterward, which isn't timed and may fail.
+    """
     with suppress(OSError), _create_socket(address) as sock:
         async with asyncio.timeout(CONNECT_TIMEOUT_S):
             await asyncio.get_running_loop().sock_connect(sock, tuple(address))
-        return read_round_trip_s(sock)
+        round_trip_s = read_round_trip_s(sock)
+        if with_tls:
+            await _open_and_close_tls(sock)
+        return round_trip_s
     return None
+
+
+async def _open_and_close_tls(sock: socket.socket) -> None:
+    # Nothing is sent or read, so the certificate doesn't matter.
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    with suppress(OSError):
+        async with asyncio.timeout(CONNECT_TIMEOUT_S):
+            transport, _ = await asyncio.get_running_loop().create_connection(
+                asyncio.Protocol, sock=sock.dup(), ssl=context, server_hostname=""
+            )
+        transport.close()
 
 
 def _send_full_packet(sock: socket.socket) -> bool:

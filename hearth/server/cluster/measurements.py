@@ -32,6 +32,8 @@ class Measurements:
     def __init__(self, config: Config, store: PostgresClusterStore) -> None:
         self._store = store
         self._hosts = _list_hosts(config)
+        counters = config.storage.counters
+        self._valkey_has_tls = counters is not None and parse_valkey_url(counters).tls
         self._samples: dict[str, deque[float]] = {}
         self.ahead_s: float | None = None
         """How far this machine's clock is ahead of the database's."""
@@ -53,13 +55,14 @@ class Measurements:
             with suppress(DatabaseUnavailableError):  # The store logs its own outages.
                 await self._time_database()
 
-        async def time_others() -> None:
-            await asyncio.gather(*(self._time_nearest(*entry) for entry in self._hosts.items()))
-
         await asyncio.gather(
             supervise("database-distance", time_database, QUERY_INTERVAL_S),
-            supervise("engine-distance", time_others, HANDSHAKE_INTERVAL_S),
+            supervise("engine-distance", self.time_other_engines, HANDSHAKE_INTERVAL_S),
         )
+
+    async def time_other_engines(self) -> None:
+        """Measure the distances to Cassandra and Valkey once."""
+        await asyncio.gather(*(self._time_nearest(*entry) for entry in self._hosts.items()))
 
     async def _time_database(self) -> None:
         reading = await self._store.read_clock()
@@ -69,7 +72,10 @@ class Measurements:
     async def _time_nearest(self, engine: str, hosts: Sequence[str]) -> None:
         resolved = await asyncio.gather(*map(resolve_node_address, hosts))
         addresses = {address for found in resolved for address in found}
-        results = await asyncio.gather(*map(time_handshake, addresses))
+        # Valkey logs a warning for each connection that ends before its TLS handshake.
+        with_tls = engine == "valkey" and self._valkey_has_tls
+        handshakes = (time_handshake(address, with_tls=with_tls) for address in addresses)
+        results = await asyncio.gather(*handshakes)
         if times_s := [time_s for time_s in results if time_s is not None]:
             self._record(engine, min(times_s), HANDSHAKE_INTERVAL_S)
 

@@ -6,19 +6,23 @@ import subprocess
 import time
 from collections.abc import AsyncIterator, Iterator
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
+from hearth.config import Config
+from hearth.config.sections import StorageConfig
 from hearth.core.cluster.partitions import PARTITIONS
 from hearth.core.ports.cache import CacheEntry, SharedCache
 from hearth.core.ports.errors import StorageOpenError
 from hearth.runtime.counters import PartitionCounters, PersistentCounters, adopt_legacy_counts
 from hearth.runtime.partitions import LedPartitions
+from hearth.server.cluster.measurements import Measurements
 from hearth.server.storage.cache import open_cache, probe_cache
 from hearth.store.cache import connection
 from hearth.store.cache.url import parse_valkey_url
 from hearth.util.clock import SystemClock
-from tests.support.harness import WAIT_TIMEOUT_S, poll_until, reserve_port
+from tests.support.harness import WAIT_TIMEOUT_S, poll_until, reserve_port, wait_until
 from tests.support.memory_cache import MemoryCache
 from tests.support.services.valkey import Valkey, address
 
@@ -187,16 +191,33 @@ async def test_a_replica_takes_over(
             assert len(replica.keys("counts")) == 2
 
 
-@pytest.mark.slow
-async def test_tls_needs_a_trusted_certificate_of_the_host(tmp_path: Path) -> None:
-    ca, key, port = tmp_path / "ca.pem", tmp_path / "key.pem", reserve_port()
+def create_tls_server(ca: Path, port: int) -> Valkey:
+    key = ca.with_name("key.pem")
     words = (
         "openssl req -x509 -newkey ed25519 -nodes -subj /CN=db -addext subjectAltName=IP:127.0.0.1"
     )
-    subprocess.run([*words.split(), "-out", ca, "-keyout", key], check=True)  # noqa: ASYNC221
+    subprocess.run([*words.split(), "-out", ca, "-keyout", key], check=True)
     files = "--tls-cert-file", ca, "--tls-key-file", key
+    return Valkey(ca.parent, "--tls-port", port, "--tls-auth-clients", "no", *files)
+
+
+@pytest.mark.slow
+async def test_timing_a_server_with_tls_logs_no_error_there(tmp_path: Path) -> None:
+    port = reserve_port()
+    config = Config(storage=StorageConfig(counters=address(port, scheme="valkeys")))
+    measurements = Measurements(config, Mock())
+    with create_tls_server(tmp_path / "ca.pem", port) as server:
+        await measurements.time_other_engines()
+        await wait_until(lambda: server.ask("INFO")["connected_clients"] == 1)
+    assert measurements.round_trips_s.keys() == {"valkey"}
+    assert "Error" not in server.log.read_text()
+
+
+@pytest.mark.slow
+async def test_tls_needs_a_trusted_certificate_of_the_host(tmp_path: Path) -> None:
+    ca, port = tmp_path / "ca.pem", reserve_port()
     at = address(port, scheme="valkeys")
-    with Valkey(tmp_path, "--tls-port", port, "--tls-auth-clients", "no", *files):
+    with create_tls_server(ca, port):
         await probe_cache(f"{at}/3?ca={ca}")
         for wrong in (at, f"{at}?ca={ca}".replace("127.0.0.1", "localhost")):
             with pytest.raises(StorageOpenError, match="certificate"):

@@ -29,6 +29,7 @@ class Valkey:
         self.port = reserve_port()
         self._folder = folder / f"valkey-{self.port}"
         self._folder.mkdir()
+        self.log = self._folder / "log"
         self._command = [
             require_server(), "--bind", "127.0.0.1", "--port", str(self.port),
             "--save", "", "--requirepass", PASSWORD, "--masterauth", PASSWORD,
@@ -44,11 +45,10 @@ class Valkey:
 
     def start(self) -> None:
         """Start the server, and wait until it accepts connections."""
-        log = self._folder / "log"
-        with log.open("wb") as file:
+        with self.log.open("wb") as file:
             self.process = subprocess.Popen(self._command, cwd=self._folder, stdout=file)
-        while "Ready to accept" not in log.read_text():
-            assert self.process.poll() is None, log.read_text()
+        while "Ready to accept" not in self.log.read_text():
+            assert self.process.poll() is None, self.log.read_text()
             time.sleep(POLL_INTERVAL_S)
 
     def kill(self) -> None:
