@@ -7,6 +7,7 @@ import calendar
 import io
 import json
 import re
+import sys
 from collections.abc import Iterator
 from contextlib import suppress
 from html import unescape
@@ -42,6 +43,7 @@ _TAG = re.compile(r"<[A-Za-z/!?][^<>]*>")
 _IMAGE_TAG = re.compile(r"<img\s[^<>]*>", re.IGNORECASE)
 _IMAGE_SOURCE = re.compile(r"""\ssrc=["']([^"']+)""", re.IGNORECASE)
 _DECORATION = re.compile(r"""\s(?:width|height)=["']?[01]\b|emoji|smiley""", re.IGNORECASE)
+_HIGH_REFERENCES = re.compile(r"(?:&(?:amp;)?#(?:[1-9]\d{4,9}|x[1-9a-f][\da-f]{3,7});)+", re.I)
 
 
 class _Item(Struct, kw_only=True):
@@ -115,7 +117,7 @@ def _find_feed(html: str, url: str) -> FeedDocument:
 
 
 def _parse_xml(text: str, *, is_cut: bool) -> _Channel:
-    data = text.encode(errors="replace")
+    data = _HIGH_REFERENCES.sub(_decode_references, text).encode(errors="replace")
     _check_xml_depth(data)
     # Given a string or bytes, the library would open it as a URL or a path.
     parsed = cast("Any", feedparser).parse(
@@ -134,6 +136,14 @@ def _parse_xml(text: str, *, is_cut: bool) -> _Channel:
         icon=as_text(icon),
         items=[*map(_read_xml_item, items)],
     )
+
+
+def _decode_references(match: re.Match[str]) -> str:
+    """Decode character references. Sites write emoji as surrogate pairs, which XML forbids."""
+    numbers = re.findall(r"#(x?)(\w+)", match[0].lower())
+    codes = (int(digits, 16 if is_hex else 10) for is_hex, digits in numbers)
+    text = "".join(chr(code) if code <= sys.maxunicode else "\ufffd" for code in codes)
+    return text.encode("utf-16", "surrogatepass").decode("utf-16", "replace")
 
 
 def _check_xml_depth(data: bytes) -> None:

@@ -69,6 +69,20 @@ def test_encodings(encoding: str) -> None:
     assert read(text, encoding=encoding).entries[0].title == "Глина"
 
 
+@pytest.mark.parametrize(
+    ("written", "title"),
+    [
+        ("&#55357;&#56832;", "😀"),
+        ("&#xD83D;&#xde00;", "😀"),
+        ("&amp;#55357;&amp;#56832;", "😀"),
+        ("&#128512;&#x003C;&#55357;", "😀<\ufffd"),
+        ("&#x110000;", "\ufffd"),
+    ],
+)
+def test_an_invalid_character_reference_breaks_no_feed(written: str, title: str) -> None:
+    assert read(rss(item("a", title=written))).entries[0].title == title
+
+
 def test_entities_are_not_expanded_and_no_file_is_read(tmp_path: Path) -> None:
     file = tmp_path / "local.xml"
     file.write_text(rss(item("local")))
