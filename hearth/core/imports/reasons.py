@@ -231,6 +231,8 @@ REASONS: dict[str, str] = {
     "export_out_of_order": "Messages were left out, because they are repeated or out of order.",
     "export_omissions": "An export has no invites, webhooks, bots, sounds, timeouts, retention"
     " rules or audit log.",
+    "automations_paused": "Role menus, the role for new members and a greeting by DM are paused"
+    " until you save them again under Automations.",
     "feed_left_out": "Feeds must be added again. An export omits URLs that may contain a secret.",
     "export_settings": "Automod rules, events and pages for newcomers must be set up again.",
 }

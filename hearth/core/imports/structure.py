@@ -147,6 +147,7 @@ def convert_guild(foreign: ForeignGuild, owner_id: int, losses: LossTracker) -> 
         **_imported_values(GUILD_SETTINGS, foreign, GuildPatch, losses),
     )
     report_guild_restrictions(foreign, losses)
+    _report_paused_automations(foreign, losses)
     source = next((role for role in foreign.roles if role.id == foreign.id), None)
     bits = (
         DEFAULT_PERMISSIONS
@@ -154,6 +155,16 @@ def convert_guild(foreign: ForeignGuild, owner_id: int, losses: LossTracker) -> 
         else _known_permissions(source.permissions, "@everyone", losses)
     )
     return guild, Role(id=guild.id, guild_id=guild.id, name="@everyone", permissions=bits)
+
+
+def _report_paused_automations(foreign: ForeignGuild, losses: LossTracker) -> None:
+    """Count the automations that act in a manager's name, because an import has no such manager."""
+    count = len(foreign.role_menus)
+    if foreign.auto_role_id:
+        count += 1
+    if foreign.greeting_text and not foreign.greeting_channel_id:
+        count += 1
+    losses.add("automations_paused", count=count)
 
 
 def _known_permissions(bits: int, subject: str, losses: LossTracker) -> int:

@@ -427,5 +427,7 @@ async def test_an_export_has_the_greeting_but_not_its_sender(app: AppHarness) ->
     await set_greeting(app)
     assert serialize_guild(await app.snapshot(), {}).greeting_channel_id == TEXT
     await set_greeting(app, None)
-    guild, _ = convert_guild(serialize_guild(await app.snapshot(), {}), BOB, LossTracker())
+    losses = LossTracker()
+    guild, _ = convert_guild(serialize_guild(await app.snapshot(), {}), BOB, losses)
     assert (guild.greeting_text, guild.greeting_sender_id) == (HELLO, None)
+    assert [loss.reason for loss in losses.take()] == ["automations_paused"]

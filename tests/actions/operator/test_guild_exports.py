@@ -251,7 +251,9 @@ async def test_role_menus_wait_for_a_manager_after_an_import(
         place = {"channel_id": channel_id, "message_id": int(message["id"])}
         await app.call("put_role_menu", ANN, body | {"single_select": True}, **place)
     before = await app.call("list_role_menus", ANN, **at)
-    await imported(move, Path((await run_admin(app, "export_guild", guild="Kiln"))["path"]))
+    path = Path((await run_admin(app, "export_guild", guild="Kiln"))["path"])
+    run, _ = await imported(move, path)
+    assert losses(run)["automations_paused"] == 3
 
     call = partial(move.app.call, who=move.owner)
     paused = {"role_id": role_id, "author_id": None, "problem": "author_left"}

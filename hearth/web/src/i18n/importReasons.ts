@@ -5,7 +5,8 @@
 import { texts } from "./index.ts";
 
 const KEYS = `
-  address_refused application_refused author_stays_out bans_unreadable bot_not_in_community bot_settings_left_out
+  address_refused application_refused author_stays_out automations_paused bans_unreadable bot_not_in_community
+  bot_settings_left_out
   bridge_dropped bridge_held bridge_incomplete bridge_rejected bridge_undeleted bridge_unreadable bridge_waiting
   channel_denials channel_gone channel_hidden channel_spoiler channel_type_unknown channel_unreadable
   channel_without_category channels_maybe_hidden command_permissions_left_out community_deleted community_not_chosen
