@@ -95,3 +95,32 @@ async def test_an_owner_offers_roles_and_a_member_picks_them(
     await dialog.get_by_role("button", name="Remove").click()
     await expect(potter).to_have_count(0)
     assert inspector.faults == []
+
+
+async def test_the_list_of_emojis_follows_a_changed_menu(
+    server: Server, browser: Browser, clients: Callable[[str], Client]
+) -> None:
+    api = clients("ann")
+    guild = (await api.get("/users/@me/guilds")).body[0]["id"]
+    channel = (await api.get(f"/guilds/{guild}")).body["system_channel_id"]
+    roles: dict[str, str] = {}
+    for name in "Potter", "Painter":
+        created = await api.post(f"/guilds/{guild}/roles", {"name": name, "permissions": 0})
+        roles[name] = created.body["id"]
+    ann = await WebUser.open(browser, server, "ann", path=f"/channels/{guild}/{channel}")
+    page, dialog = ann.page, ann.page.get_by_role("dialog")
+    await page.get_by_role("button", name="Den", exact=True).click()
+    await page.get_by_role("menuitem", name="Community settings").click()
+    await page.get_by_role("link", name="Integrations").click()
+    await page.get_by_role("button", name="Create role menu").click()
+    await dialog.get_by_role("radio", name="Reactions").check()
+    await dialog.get_by_role("checkbox", name="Potter").check()
+    await dialog.get_by_role("button", name="Post menu").click()
+
+    await page.get_by_role("button", name="Edit role menu").click()
+    await dialog.get_by_role("checkbox", name="Painter").check()
+    await dialog.get_by_role("button", name="Save").click()
+    await expect(dialog).to_have_count(0)
+    (message,) = (await api.get(f"/channels/{channel}/messages?limit=1")).body
+    assert message["content"].endswith(f"\n\n🔴 <@&{roles['Potter']}>\n🟠 <@&{roles['Painter']}>")
+    assert message["mention_roles"] == []

@@ -46,10 +46,11 @@ test("each reaction gets an emoji of its own, and a line in the legend", () => {
     { role_id: "102", emoji: { id: null, name: "🔴" }, label: "" },
     { role_id: "103", emoji: { id: "77", name: "spin", animated: true }, label: "" },
   ]);
-  expect(legendOf(options)).toBe("🟠 <@&101>\n🔴 <@&102>\n<a:spin:77> <@&103>");
+  expect(legendOf({ style: "buttons", single_select: false, options })).toBe("");
+  expect(legendOf({ style: "reactions", single_select: false, options })).toBe("\n\n🟠 <@&101>\n🔴 <@&102>\n<a:spin:77> <@&103>");
 });
 
 test("an emoji that two roles share is replaced before the legend is posted", () => {
   const options = ["101", "102"].map((role_id) => ({ role_id, emoji: { id: null, name: "🔴" }, label: "" }));
-  expect(legendOf(withEmojis(options))).toBe("🔴 <@&101>\n🟠 <@&102>");
+  expect(legendOf({ style: "reactions", single_select: false, options: withEmojis(options) })).toBe("\n\n🔴 <@&101>\n🟠 <@&102>");
 });

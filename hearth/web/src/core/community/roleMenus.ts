@@ -54,9 +54,11 @@ function emojiText({ id, name, animated }: Emoji): string {
   return id ? `<${animated ? "a" : ""}:${name ?? "_"}:${id}>` : (name ?? "");
 }
 
-/** Return a line for each reaction that names its role. */
-export function legendOf(options: OptionDraft[]): string {
-  return options.map(({ emoji, role_id }) => `${emoji ? emojiText(emoji) : ""} <@&${role_id}>`).join("\n");
+/** Return the paragraph that follows a menu's text and names each reaction's role. Buttons need none. */
+export function legendOf({ style, options }: MenuDraft): string {
+  if (style === "buttons") return "";
+  const lines = options.map(({ emoji, role_id }) => `${emoji ? emojiText(emoji) : ""} <@&${role_id}>`);
+  return `\n\n${lines.join("\n")}`;
 }
 
 type NamedRole = Pick<Role, "id" | "name">;

@@ -1,7 +1,7 @@
 // The form of a role menu, for a new message or an existing one.
 import { createMemo, createSignal, createUniqueId, For, Index, type JSX, Show } from "solid-js";
 import { createStore } from "solid-js/store";
-import { listRoleMenus, postMenuMessage, saveRoleMenu } from "../../../actions/community/roleMenus.ts";
+import { listRoleMenus, postMenuMessage, replaceLegend, saveRoleMenu } from "../../../actions/community/roleMenus.ts";
 import { Refusal } from "../../../core/api/refusal.ts";
 import { addFieldWords } from "../../../core/api/refusals.ts";
 import type { RoleMenuObject } from "../../../core/api/schema.ts";
@@ -97,6 +97,7 @@ export function RoleMenuDialog(props: {
   const suggested = open.find((one) => one.name?.includes("role")) ?? open[0] ?? places[0];
   const [channelId, setChannelId] = createSignal(existing?.channelId ?? suggested?.id ?? "");
   const [messageId, setMessageId] = createSignal(existing?.messageId);
+  let postedLegend = existing && legendOf(existing.draft);
   const [content, setContent] = createSignal<string>(text.defaultMessage);
   const [errors, setErrors] = createSignal<Record<string, string>>({});
   const formId = createUniqueId();
@@ -128,16 +129,19 @@ export function RoleMenuDialog(props: {
     draft.options.some((option) => option.role_id) && Boolean(messageId() ?? (channelId() && content().trim()));
   const save = sending(async () => {
     setOptions(draft.options.filter((option) => option.role_id));
-    const legend = draft.style === "reactions" ? `\n\n${legendOf(draft.options)}` : "";
+    const legend = legendOf(draft);
+    const consent = sawNotice(channelId());
     // If the menu is rejected, the next attempt uses the same message.
-    const id = messageId() ?? (await postMenuMessage(channelId(), content().trim() + legend, sawNotice(channelId()), formId));
+    const id = messageId() ?? (await postMenuMessage(channelId(), content().trim() + legend, consent, formId));
     setMessageId(id);
+    postedLegend ??= legend;
     try {
       await saveRoleMenu(channelId(), id, draft);
     } catch (error) {
       if (error instanceof Refusal) setErrors(error.fields);
       throw error;
     }
+    await replaceLegend(channelId(), id, postedLegend, legend, consent);
     onSaved?.();
     onClose();
   });
