@@ -12,7 +12,7 @@ from tests.demo.media import landscape
 from tests.support.e2e.accessibility import AXE, violations
 from tests.support.e2e.browser import WebUser, navigate
 from tests.support.e2e.messages import button, guild_and_channel, post_files
-from tests.support.e2e.phone import PHONE
+from tests.support.e2e.phone import PHONE, open_tab
 from tests.support.harness import Client, Server
 from tests.support.samples.audio_video import wav
 
@@ -99,6 +99,33 @@ async def test_sound_and_video_follow_a_phone(
     await expect(player).to_be_hidden()
     # Only a reset forgets the played ranges, and with them the browser's media session.
     assert await page.evaluate("[played.paused, played.played.length]") == [True, 0]
+    assert ann.faults == []
+
+
+async def test_catch_up_shows_the_mini_player(
+    server: Server, browser: Browser, clients: Clients
+) -> None:
+    bob = clients("bob")
+    _, channel = await guild_and_channel(bob)
+    await post_voice_message(bob, channel)
+    ann = await WebUser.open(browser, server, "ann", COUNT_PAUSES, **PHONE)
+    page = ann.page
+    player = page.get_by_role("region", name="Now playing")
+    catch_up = page.get_by_role("dialog", name="Catch up")
+
+    await open_tab(page, "Inbox")
+    await button(page, "Catch up").tap()
+    await button(catch_up, "Play").tap()
+    await button(catch_up, "Keep unread").tap()
+    await button(player, "Pause").tap(trial=True)
+    await button(catch_up, "Close").first.tap()
+    await expect(catch_up).to_have_count(0)
+    await button(player, "Pause").tap(trial=True)
+    await button(page, "Catch up").tap()
+    await button(catch_up, "Keep unread").tap()
+    assert await page.evaluate(STATE) == [False, 0]
+    await button(player, "Pause").tap()
+    assert await page.evaluate("played.paused")
     assert ann.faults == []
 
 

@@ -1,5 +1,5 @@
 // The bar at the top of every screen that controls a playback while its message is out of view.
-import { createEffect, createMemo, createSignal, type JSX, onCleanup, onMount, Show } from "solid-js";
+import { createComputed, createEffect, createMemo, createSignal, type JSX, onCleanup, onMount, Show } from "solid-js";
 import type { Message } from "../../../core/api/types.ts";
 import { countdown } from "../../../core/time/duration.ts";
 import { files } from "../../../i18n/files.ts";
@@ -11,7 +11,7 @@ import { narrow } from "../../../ui/media.ts";
 import { say } from "../../../ui/toast.tsx";
 import { jumpTo } from "../jump.ts";
 import styles from "./MiniPlayer.module.css";
-import { activeSlot, dock, moveInto, type Playback, playback, stopPlayback } from "./playback.ts";
+import { activeSlot, dock, moveInto, type Playback, playback, playerHost, stopPlayback } from "./playback.ts";
 import { createProgress, type Progress } from "./progress.ts";
 import { applyStopRules } from "./stopRules.ts";
 
@@ -21,10 +21,21 @@ const SHOW_DELAY_MS = 150;
 const clock = (seconds: number) => countdown(Math.round(seconds));
 
 export default function MiniPlayer(): JSX.Element {
+  let home!: HTMLDivElement;
+  let layer!: HTMLDivElement;
+  onMount(() => {
+    // An effect would run after a closing host has left the document, which reloads another site's player.
+    createComputed(() => moveInto(playerHost() ?? home, layer));
+    onCleanup(() => layer.remove());
+  });
   return (
-    <Show when={playback()} keyed>
-      {(now) => now.message && <Bar playback={now} message={now.message} />}
-    </Show>
+    <div ref={home} class={styles.layer}>
+      <div ref={layer} class={styles.layer}>
+        <Show when={playback()} keyed>
+          {(now) => now.message && <Bar playback={now} message={now.message} />}
+        </Show>
+      </div>
+    </div>
   );
 }
 

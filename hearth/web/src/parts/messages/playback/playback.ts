@@ -19,6 +19,9 @@ export { playback };
 /** The slot that shows the playback. Without one, the mini player does. */
 export const [activeSlot, setActiveSlot] = createSignal<HTMLElement>();
 
+/** The modal page that shows the mini player, which would otherwise be behind it. */
+export const [playerHost, setPlayerHost] = createSignal<HTMLElement>();
+
 let dockElement: HTMLElement | undefined;
 
 /** Return the element that holds a playback without a slot. Browsers pause media that leave the document. */

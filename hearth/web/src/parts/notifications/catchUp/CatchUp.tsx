@@ -20,6 +20,7 @@ import { navigate } from "../../../ui/router.ts";
 import { onSwipe, slideOut } from "../../../ui/swipe.ts";
 import { attempt } from "../../../ui/toast.tsx";
 import { Composer } from "../../messages/composer/Composer.tsx";
+import { setPlayerHost } from "../../messages/playback/playback.ts";
 import { timelines } from "../../messages/timeline/controls.ts";
 import { Timeline } from "../../messages/timeline/Timeline.tsx";
 import { GatedQuote } from "../../moderation/GatedQuote.tsx";
@@ -87,6 +88,7 @@ export default function CatchUp(): JSX.Element {
 
   onMount(() => {
     dialog.showModal();
+    setPlayerHost(dialog);
     onSwipe(card, (direction) => {
       if (direction === "up" || direction === "down" || !pass.current() || isBusy()) return undefined;
       dialog.dataset.swipe = direction;
@@ -99,6 +101,7 @@ export default function CatchUp(): JSX.Element {
   onCleanup(() => {
     clearInterval(timer);
     removeEventListener("keydown", onKeyDown, true);
+    setPlayerHost();
     dialog.close();
   });
   createEffect(on(pass.current, () => card.focus({ preventScroll: true })));
