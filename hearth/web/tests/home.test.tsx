@@ -9,6 +9,8 @@ import { draft, leave } from "../src/store/messages/outbox.ts";
 import { setPlace } from "../src/store/shell/place.ts";
 import { setPlaces } from "../src/store/shell/prefs.ts";
 import { connectionIs } from "../src/store/users/session.ts";
+import { sayWithUndo } from "../src/ui/undoOffer.tsx";
+import { GlobalLayer } from "../src/views/shell/GlobalLayer.tsx";
 import {
   ann,
   channel,
@@ -128,6 +130,14 @@ test("Undo opens a closed DM again", async () => {
   receive("CHANNEL_DELETE", dm(1000));
   fireEvent.click(await screen.findByRole("button", { name: "Undo" }));
   await screen.findByRole("link", { name: /friend1000/ }, { timeout: 10_000 });
+});
+
+test("an offer to undo ends with the session, so the next user can neither read nor accept it", () => {
+  const { unmount } = render(() => <GlobalLayer />);
+  sayWithUndo("The conversation with bob is closed.", () => Promise.resolve());
+  const offer = screen.getByText(/with bob/);
+  unmount();
+  expect(offer.isConnected).toBe(false);
 });
 
 test("a device opens where it was, else where the user was, else in the only community", () => {

@@ -11,6 +11,9 @@ const OFFER_MS = 10_000;
 
 let withdraw = () => {};
 
+/** Remove the current offer, if there is one. */
+export const withdrawUndoOffer = (): void => withdraw();
+
 /** Show `done` with a button that calls `takeBack`. It replaces an earlier offer. Return the function that removes it. */
 export function sayWithUndo(done: string, takeBack: () => Promise<unknown>): () => void {
   withdraw();

@@ -11,6 +11,7 @@ import { KeyBuffer } from "../../ui/loading/KeyBuffer.ts";
 import { serverConfig } from "../../store/shell/serverConfig.ts";
 import { whenSettled, whenWanted } from "../../store/shell/settled.ts";
 import { say } from "../../ui/toast.tsx";
+import { withdrawUndoOffer } from "../../ui/undoOffer.tsx";
 import { createBackgroundResource } from "../../ui/loading/resource.ts";
 import { unseenAlertId } from "../../store/users/securityAlerts.ts";
 import styles from "./GlobalLayer.module.css";
@@ -40,6 +41,7 @@ export function GlobalLayer(): JSX.Element {
   onCleanup(() => setSwitching(false));
   onCleanup(() => setInPocket(false));
   onCleanup(stopPlayback);
+  onCleanup(withdrawUndoOffer);
   const hasCallBar = () => own.phase !== "none" && !inMainWindow();
   // With `:has()` on the root, every inserted element would restyle the whole page.
   const root = document.getElementById("root");
