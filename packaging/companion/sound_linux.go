@@ -20,9 +20,10 @@ import (
 
 const (
 	// The web client preselects the device with this prefix.
-	devicePrefix = "Hearth stream: "
-	mixName      = "hearth_stream_mix"
-	sourceName   = "hearth_stream"
+	devicePrefix   = "Hearth stream: "
+	mixName        = "hearth_stream_mix"
+	mixDescription = title + " (internal)"
+	sourceName     = "hearth_stream"
 
 	sampleRate     = 48_000
 	bytesPerMs     = sampleRate / 1000 * 2 * 4
@@ -117,8 +118,28 @@ func (d *soundDevice) update(chosen soundProgram) soundState {
 	if err != nil {
 		state.Problem = "Can't create the device. Retrying."
 		d.disconnect()
+	} else if d.muteWhileShared(inputs) {
+		state.Problem = "Paused, because your sound plays on " + mixDescription + ". Choose another output."
 	}
 	return state
+}
+
+// muteWhileShared reports whether other programs play into the mix, which viewers must not hear.
+// The server sends them all there, with the call, when the last real output is unplugged.
+func (d *soundDevice) muteWhileShared(inputs proto.GetSinkInputInfoListReply) bool {
+	var mix proto.GetSinkInfoReply
+	if d.program == (soundProgram{}) || d.client.Request(&proto.GetSinkInfo{SinkIndex: proto.Undefined, SinkName: mixName}, &mix) != nil {
+		return false
+	}
+	isShared := slices.ContainsFunc(inputs, func(input *proto.GetSinkInputInfoReply) bool {
+		return input.SinkIndex == mix.SinkIndex && input.Properties["application.name"].String() != title
+	})
+	// The server may restore an earlier device's mute, so only its state counts. The next update retries.
+	var source proto.GetSourceInfoReply
+	if d.client.Request(&proto.GetSourceInfo{SourceIndex: proto.Undefined, SourceName: sourceName}, &source) == nil && source.Mute != isShared {
+		_ = d.client.Request(&proto.SetSourceMute{SourceIndex: source.SourceIndex, Mute: isShared}, nil)
+	}
+	return isShared
 }
 
 func (d *soundDevice) connect() error {
@@ -171,8 +192,8 @@ func (d *soundDevice) replaceDevice(program soundProgram) error {
 	if program == (soundProgram{}) {
 		return nil
 	}
-	mix := fmt.Sprintf(`sink_name=%s rate=%d channels=2 norewinds=1 sink_properties="device.description='%s (internal)'"`,
-		mixName, sampleRate, title)
+	mix := fmt.Sprintf(`sink_name=%s rate=%d channels=2 norewinds=1 sink_properties="device.description='%s'"`,
+		mixName, sampleRate, mixDescription)
 	if err := d.client.Request(&proto.LoadModule{Name: "module-null-sink", Args: mix}, &proto.LoadModuleReply{}); err != nil {
 		return err
 	}
