@@ -74,7 +74,7 @@ test.each([false, true])("a failure to reopen is reported unless a switch overto
   expect(ended).toHaveBeenCalledTimes(switches ? 0 : 1);
 });
 
-test.each([{ noiseSuppression: true }, { autoGainControl: true }])(
+test.each([{ noiseSuppression: true }, { autoGainControl: true }, { echoCancellation: false }])(
   "a device that keeps %o while it is open is closed first",
   async (kept) => {
     const [shared, fresh] = [Object.assign(new FakeStream(), { settings: kept }), new FakeStream()];
@@ -83,3 +83,17 @@ test.each([{ noiseSuppression: true }, { autoGainControl: true }])(
     expect([headset.active, shared.active, fresh.active, microphone.deviceId]).toEqual([false, false, true, "headset"]);
   },
 );
+
+test("a microphone test waits until the call has changed its processing", async () => {
+  const streams = [Object.assign(headset, { settings: { noiseSuppression: true } })];
+  openMicrophone.mockImplementation(async (_: string, { noise }: Treatment) => {
+    const settings = streams.find(({ active }) => active)?.settings ?? { noiseSuppression: noise === "browser" };
+    const stream = Object.assign(new FakeStream(), { settings });
+    streams.push(stream);
+    await settle();
+    return stream;
+  });
+  const trial = await Microphone.make({ level: vi.fn(), plain: vi.fn(), ended });
+  await Promise.all([microphone, trial].map((each) => each.open("", { ...TREAT, noise: "none" })));
+  expect(microphone.deviceTrack?.getSettings()).toEqual({ noiseSuppression: false });
+});

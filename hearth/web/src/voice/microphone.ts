@@ -21,11 +21,15 @@ export interface MicrophoneListener {
 
 /** A change of noise suppression can clip a syllable, so it waits this long for a closed gate or a level this low. */
 const PAUSE = { waitMs: 30_000, db: -50 };
+const MAX_REOPEN_WAIT_MS = 2_000;
+
+/** Ends once the page's last microphone has reopened. One that opened meanwhile, for a test, would keep the old processing alive. */
+let reopened: Promise<unknown> = Promise.resolve();
 
 /** Return whether a device's track has other processing than `treat` asks for, as far as the browser tells. */
 function differsFrom(media: MediaStream, treat: Treatment): boolean {
   const settings = media.getAudioTracks()[0]?.getSettings();
-  return settings?.noiseSuppression === (treat.noise !== "browser") || settings?.autoGainControl === !treat.gain;
+  return settings?.noiseSuppression === (treat.noise !== "browser") || settings?.autoGainControl === !treat.gain || settings?.echoCancellation === !treat.echo;
 }
 
 /** Return the treatment that the browser has to apply. Its own suppression stands in for a missing model. */
@@ -169,6 +173,16 @@ export class Microphone {
   }
 
   private async openDevice(id: string, treat: Treatment, request: symbol): Promise<MediaStream> {
+    if (!this.media) {
+      await reopened;
+      return openMicrophone(id, treat);
+    }
+    const reopening = this.reopenDevice(id, treat, request);
+    reopened = Promise.race([reopening.catch(() => {}), new Promise((resolve) => setTimeout(resolve, MAX_REOPEN_WAIT_MS))]);
+    return reopening;
+  }
+
+  private async reopenDevice(id: string, treat: Treatment, request: symbol): Promise<MediaStream> {
     const next = await openMicrophone(id, treat);
     if (!this.media || request !== this.pending || !differsFrom(next, treat)) return next;
     // While a device is open, Chromium gives each new track the processing of the first one.
