@@ -64,6 +64,16 @@ test("a signal ends the mute at once, and the next lock starts it again", async 
   expect(open).toHaveBeenCalledOnce();
 });
 
+test("the faint noise that echo cancellation adds while others talk doesn't hide the silence, but a voice ends it", async () => {
+  const { page, isMutedAfter } = start();
+  page.hidden = true;
+  for (let sentences = 0; sentences < 4; sentences += 1) {
+    await isMutedAfter(2, 2e-4);
+    await isMutedAfter(1, 0);
+  }
+  expect([await isMutedAfter(2, 2e-4), await isMutedAfter(0.1, 0.05)]).toEqual([true, false]);
+});
+
 test("a microphone that stays silent after the return is opened again, once", async () => {
   const { page, open, isMutedAfter } = start();
   page.hidden = true;

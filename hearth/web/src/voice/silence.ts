@@ -8,17 +8,20 @@ declare class MediaStreamTrackProcessor {
 const MIN_SILENCE_S = 3;
 /** Less than one step of a 24-bit sample. The quietest room is louder, and only a filter's rounding is not. */
 const ZERO = 1e-7;
+/** While others talk, the browser's echo cancellation adds faint noise to the zeros. A voice is louder than this. */
+const MAX_COMFORT_NOISE = 3e-3;
 
 /** On computers, a headset's own noise gate delivers zeros in every pause, and the page is hidden behind a game. */
 const isPhone = (): boolean => /android/i.test(navigator.userAgent) || matchMedia("(pointer: coarse)").matches;
 
-function hasSignal(frame: AudioData): boolean {
+function peakOf(frame: AudioData): number {
   const samples = new Float32Array(frame.numberOfFrames);
+  let peak = 0;
   for (let planeIndex = 0; planeIndex < frame.numberOfChannels; planeIndex += 1) {
     frame.copyTo(samples, { planeIndex, format: "f32-planar" });
-    if (samples.some((sample) => Math.abs(sample) >= ZERO)) return true;
+    for (const sample of samples) peak = Math.max(peak, Math.abs(sample));
   }
-  return false;
+  return peak;
 }
 
 export class SilenceDetector {
@@ -57,9 +60,12 @@ export class SilenceDetector {
     for (;;) {
       const { value: frame } = await reader.read();
       if (!frame) return;
-      silenceS = hasSignal(frame) ? 0 : silenceS + frame.numberOfFrames / frame.sampleRate;
+      const peak = peakOf(frame);
+      const hasSignal = peak >= (document.hidden ? MAX_COMFORT_NOISE : ZERO);
+      if (hasSignal) silenceS = 0;
+      else if (peak < ZERO) silenceS += frame.numberOfFrames / frame.sampleRate;
       frame.close();
-      if (silenceS === 0) this.setSilenced(false);
+      if (hasSignal) this.setSilenced(false);
       else if (silenceS >= MIN_SILENCE_S && document.hidden) this.setSilenced(true);
     }
   }
