@@ -1,5 +1,5 @@
 // A preview of the person's camera, which nobody else sees.
-import { createEffect, createSignal, type JSX, on, onCleanup, Show } from "solid-js";
+import { createEffect, createSignal, type JSX, on, Show } from "solid-js";
 import { lookThroughCamera } from "../../actions/voice/devices.ts";
 import { changeBlur } from "../../actions/voice/voiceVideo.ts";
 import { offersBlur } from "../../core/voice/blur.ts";
@@ -9,22 +9,29 @@ import { blur, camera } from "../../store/voice/voiceDevice.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Switch } from "../../ui/Field.tsx";
 import { attempt } from "../../ui/toast.tsx";
+import { createDeviceTest } from "./deviceTest.ts";
 import styles from "./Preview.module.css";
 
 export function Preview(props: { onSeen: () => void }): JSX.Element {
   const [media, setMedia] = createSignal<MediaStream | null>(null);
+  const test = createDeviceTest();
   const stop = () => {
-    media()?.getTracks().forEach((track) => track.stop());
+    test.stop();
     setMedia(null);
   };
   const look = () =>
     attempt(async () => {
       stop();
-      setMedia(await lookThroughCamera());
+      let stream!: MediaStream;
+      const isRunning = await test.start(async () => {
+        stream = await lookThroughCamera();
+        return () => stream.getTracks().forEach((track) => track.stop());
+      });
+      if (!isRunning) return;
+      setMedia(stream);
       props.onSeen();
     });
   createEffect(on(camera, () => media() && void look(), { defer: true }));
-  onCleanup(stop);
   let video!: HTMLVideoElement;
   return (
     <div class={styles.preview}>

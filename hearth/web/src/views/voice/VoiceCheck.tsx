@@ -1,5 +1,5 @@
 // The test of voice in this browser and network. It needs no account.
-import { createSignal, type JSX, onCleanup, onMount, Show } from "solid-js";
+import { createSignal, type JSX, onMount, Show } from "solid-js";
 import { tryMicrophone } from "../../actions/voice/devices.ts";
 import { obstacle, supportsFallback, tryVoice, type Way, type Ways } from "../../actions/voice/voiceCheck.ts";
 import { reasonOf } from "../../core/api/refusal.ts";
@@ -12,6 +12,7 @@ import { follow } from "../../ui/router.ts";
 import entry from "../users/auth/Entry.module.css";
 import meter from "./VoiceSettings.module.css";
 import styles from "./VoiceCheck.module.css";
+import { createDeviceTest } from "../../parts/voice/deviceTest.ts";
 import { LegalLinks } from "../../parts/shell/LegalLinks.tsx";
 import { Brand } from "../users/auth/Brand.tsx";
 
@@ -33,7 +34,7 @@ export default function VoiceCheck(): JSX.Element {
   const [busy, setBusy] = createSignal(false);
   const [mic, setMic] = createSignal<Result>({ state: "waits", text: text.microphone.notTested });
   const [level, setLevel] = createSignal<number | null>(null);
-  let end: (() => void) | null = null;
+  const microphoneTest = createDeviceTest();
   const run = async () => {
     setBusy(true);
     setFault("");
@@ -52,10 +53,11 @@ export default function VoiceCheck(): JSX.Element {
     if (missing) return setMic({ state: "bad", ...missing });
     try {
       // Any sound proves that the device works, so this needs no strong noise suppression.
-      end = await tryMicrophone((db) => {
+      const isRunning = await microphoneTest.start(() => tryMicrophone((db) => {
         setLevel(db);
         if (db > AUDIBLE) setMic({ state: "ok", text: text.microphone.heard });
-      }, false, "browser");
+      }, false, "browser"));
+      if (!isRunning) return;
       setLevel(QUIETEST);
       setMic({ state: "warn", ...text.microphone.open });
     } catch (error) {
@@ -64,12 +66,10 @@ export default function VoiceCheck(): JSX.Element {
     }
   };
   const stop = () => {
-    end?.();
-    end = null;
+    microphoneTest.stop();
     setLevel(null);
   };
   onMount(() => void run());
-  onCleanup(stop);
 
   const open = () => (ways()?.udp.ms ?? null) !== null || (ways()?.tcp.ms ?? null) !== null;
   const relayed = () => ways()?.relays.reduce((best: number | null, { ms }) => (ms !== null && (best === null || ms < best) ? ms : best), null) ?? null;

@@ -16,6 +16,7 @@ import { Choice, SelectField, Slider, Switch } from "../../ui/Field.tsx";
 import { touch } from "../../ui/media.ts";
 import { follow } from "../../ui/router.ts";
 import { attempt } from "../../ui/toast.tsx";
+import { createDeviceTest } from "../../parts/voice/deviceTest.ts";
 import { Preview } from "../../parts/voice/Preview.tsx";
 import { KeyField } from "./KeyField.tsx";
 import { RemoteSettings } from "./remotes/RemoteSettings.tsx";
@@ -40,20 +41,20 @@ export default function VoiceSettings(): JSX.Element {
   const [testing, setTesting] = createSignal<"level" | "hear" | null>(null);
   // It stays after the key is removed, so that the focus isn't lost.
   const showsPriority = createMemo<boolean>((wasShown) => wasShown || offersPriority(), false);
-  let end: (() => void) | null = null;
+  const microphoneTest = createDeviceTest();
   const stop = () => {
-    end?.();
-    end = null;
+    microphoneTest.stop();
     setTesting(null);
     setLevel(LOWEST_DB);
   };
   const test = async (how: "level" | "hear") => {
     stop();
     await attempt(async () => {
-      end = await tryMicrophone((db, open) => {
+      const isRunning = await microphoneTest.start(() => tryMicrophone((db, open) => {
         setLevel(db);
         setLoud(open);
-      }, how === "hear");
+      }, how === "hear"));
+      if (!isRunning) return;
       setTesting(how);
       void refetch();
     });
@@ -68,10 +69,7 @@ export default function VoiceSettings(): JSX.Element {
   onMount(() => {
     let unhear = () => {};
     void onDevices(() => void refetch()).then((off) => (unhear = off));
-    onCleanup(() => {
-      unhear();
-      stop();
-    });
+    onCleanup(() => unhear());
   });
   const options = (list: { id: string; name: string }[] | undefined, chosen: string): [string, string][] => {
     const known = list ?? [];
