@@ -62,7 +62,9 @@ _WATCHER = """() => {
       return again;
     },
     // Focus the next button or choice of the page that was not tried, and return its name.
+    // Return "" instead while a dialog is open.
     next: () => {
+      if (scope() !== document.body) return "";
       const all = [...document.querySelectorAll("main :is(button, summary, [type=radio])")];
       const one = all.find(one => usable(one) && !pressed.has(key(one)));
       if (!one) return null;
@@ -153,11 +155,16 @@ class Walker:
         await expect(page.get_by_role("main").get_by_role("heading", level=1)).to_be_visible()
         await self.rest()
         await expect(page.locator("main p[aria-busy]")).to_have_count(0)
-        await self.tab_through(url.path)
+        place = url.path
+        await self.tab_through(place)
         while True:
             found.update(await page.locator("a").evaluate_all("all => all.map(a => a.pathname)"))
             if (name := await page.evaluate("keys.next()")) is None:
                 return found
+            if not name:
+                # A dialog that follows a response can open after the page has come to rest.
+                await self.close_dialog(place)
+                continue
             place, before = f"{url.path}, {name}", page.url
             await self.press("Space" if name.startswith("input") else "Enter")
             if page.url != before:
