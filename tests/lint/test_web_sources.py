@@ -121,7 +121,7 @@ def test_no_stylesheet_uses_has_on_the_whole_page() -> None:
 
 
 def test_sibling_selectors_name_a_class_or_an_attribute() -> None:
-    """With `li + li` in any sheet, each insertion makes Chromium restyle the parent's every `li`."""
+    """With `li + li` in any sheet, an insertion makes Chromium restyle each `li` in its parent."""
     bare = r"[a-z*:][\w:-]*"
     selector = re.compile(rf"(?<=[ (]){bare} [+~] {bare}(?=[ ,)].*[{{,]$| {{$)", re.MULTILINE)
     sheets = (WEB / "src").rglob("*.css")

@@ -269,6 +269,7 @@ async def test_no_entry_falls_between_a_position_and_its_subscription(valkey: Va
     assert len({each["client_port"] for each in commands}) == 1
 
 
+@pytest.mark.slow
 async def test_a_server_without_resp3_delivers_entries(tmp_path: Path) -> None:
     with Valkey(tmp_path, "--rename-command", "HELLO", "") as server:
         async with aclosing(ValkeyUser(server)) as user:
