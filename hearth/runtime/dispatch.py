@@ -26,7 +26,7 @@ from typing import Any, TypeVar, cast
 from msgspec import Raw, Struct
 
 from hearth.core.cluster.partitions import partition_of
-from hearth.core.errors import MISSING_SCOPE, UNAUTHORIZED, ApiError
+from hearth.core.errors import MISSING_SCOPE, SHUTTING_DOWN, UNAUTHORIZED, ApiError
 from hearth.core.guilds.partial import PARTIAL_READS
 from hearth.core.idempotency import CHANGE_PARAM
 from hearth.core.messages.files.attachments import Upload
@@ -367,6 +367,9 @@ async def _dispatch_in_worker(
         except ApiError as exc:
             exc.rate_limit = await leader.count(call.operation.name, call.caller, dict(call.params))
             raise
+        except LeaderChangedError:
+            # The body is partly read, so only the client can repeat the request.
+            raise ApiError(SHUTTING_DOWN, headers={"Retry-After": "1"}) from None
         call.needs_admission = not call.content.uploads  # A retry would upload them again.
     runtime, affinity = call.runtime, call.operation.affinity
     if (

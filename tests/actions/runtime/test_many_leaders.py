@@ -4,7 +4,7 @@ import asyncio
 import hashlib
 from collections.abc import Iterable
 from typing import Any
-from unittest.mock import Mock
+from unittest.mock import AsyncMock, Mock
 
 import pytest
 from msgspec import Struct
@@ -21,6 +21,7 @@ from hearth.core.messages.dms.models import DmChannel, Recipient
 from hearth.core.messages.expressions.emojis import Emoji
 from hearth.core.messages.log import EntryKind, LogEntry
 from hearth.core.operations import ANONYMOUS, OPERATIONS, Principal
+from hearth.core.ports.workers import LeaderChangedError
 from hearth.core.users.models import Application, Token
 from hearth.core.users.relationships import Relationship
 from hearth.runtime import handover
@@ -339,3 +340,14 @@ async def test_remote_results_have_the_handlers_type(app: AppHarness) -> None:
             await dispatch_operation(r, OPERATIONS["get_channel"], ann, params) for r in app.leaders
         ]
         assert len({type(result.value) for result in results}) == 1
+
+
+async def test_an_upload_whose_leader_exits_can_be_retried(app: AppHarness) -> None:
+    """The check of an upload to a DM reads the leader's message log."""
+    other = next(leader for leader in app.leaders if not leader.leads(GUILD))
+    operation, read = OPERATIONS["create_message"], AsyncMock(side_effect=LeaderChangedError)
+    with pytest.raises(ApiError) as raised:
+        await dispatch_operation(
+            other, operation, Principal(kind="user", user_id=ANN), {"channel_id": TEXT}, read=read
+        )
+    assert raised.value.headers == {"Retry-After": "1"}
