@@ -50,7 +50,7 @@ help:
 	@echo "make soak    run the hour-long tests and fuzzing"
 	@echo "make chaos   inject faults into a full cluster; options: ARGS='--seed 1 --rounds 100'"
 	@echo "make coverage  list changed branches that no test enters; options: BASE=HEAD~3 ARGS=tests/actions"
-	@echo "make mutate  check that the tests catch weakened guards; options: ARGS='--seed 1'"
+	@echo "make mutate  check that the tests catch weakened guards; each changed clause: ARGS='--base main'"
 	@echo "make lock    update the lock files after a change of dependencies; newer versions: UPGRADE=1"
 	@echo "make lock-debian  pin the newest versions of Debian's packages for make dist"
 

@@ -33,7 +33,8 @@ TESTS = (
 """The tests that may catch a mutant: those that reach many guards for their CPU time."""
 
 
-def _test_files() -> list[Path]:
+def default_test_files() -> list[Path]:
+    """Return the files of `TESTS`."""
     return [file for pattern in TESTS for file in sorted(Path("tests").glob(pattern))]
 
 
@@ -48,7 +49,7 @@ def find_tripping_tests(
     shared = _digest(*sources, *sorted(Path("tests/support/actions").rglob("*.py")))
     tests: list[tuple[float, str, list[str]]] = []
     failed: list[str] = []
-    for file in _test_files():
+    for file in default_test_files():
         cached, own = CACHE / file.with_suffix(".json"), _digest(file)
         record = json.loads(cached.read_text()) if cached.exists() else {}
         if record.get("own") != own or not (reuse or record["shared"] == shared):
@@ -75,10 +76,24 @@ def find_tripping_tests(
     return tripping
 
 
+def run_tripping_tests(
+    runner: Runner, mutants: list[Mutant], tests: list[str]
+) -> dict[str, list[str]]:
+    """Like `find_tripping_tests`, but for pytest's arguments, and without cache or coverage."""
+    results = runner.run(tests)
+    if any(result["failed"] for result in results.values()):
+        sys.exit(f"{runner.log.read_text()}\nTests fail without any mutant. Fix them first.")
+    tripping: dict[str, list[str]] = defaultdict(list)
+    for test in sorted(results, key=lambda test: results[test]["seconds"]):
+        for number in results[test]["tripped"]:
+            tripping[mutants[number].key].append(test)
+    return tripping
+
+
 def print_branch_coverage(sources: list[Path]) -> None:
     """Print the share of branches that the tests take, not counting the servers that they start."""
     coverage = branch_coverage(None)
-    recorded = [str(CACHE / file.with_suffix(".coverage")) for file in _test_files()]
+    recorded = [str(CACHE / file.with_suffix(".coverage")) for file in default_test_files()]
     coverage.combine(recorded, keep=True)
     groups = {**{folder: folder for folder in FOLDERS}, "the permission rules": PERMISSION_RULES}
     for name, prefix in groups.items():

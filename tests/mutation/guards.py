@@ -56,7 +56,7 @@ class Mutant(NamedTuple):
 
 def instrument(path: str, source: str, mutants: list[Mutant]) -> ast.Module:
     """Return a module with switches, and append its mutants. An index is a switch's number."""
-    return ast.fix_missing_locations(_Instrumenter(path, mutants).visit(ast.parse(source)))
+    return ast.fix_missing_locations(_GuardInstrumenter(path, mutants).visit(ast.parse(source)))
 
 
 def _is_denial(statement: ast.stmt) -> bool:
@@ -66,14 +66,40 @@ def _is_denial(statement: ast.stmt) -> bool:
     )
 
 
-class _Instrumenter(ast.NodeTransformer):
+class Instrumenter(ast.NodeTransformer):
+    """Numbers a module's mutants, and builds the calls of their switches."""
+
     def __init__(self, path: str, mutants: list[Mutant]) -> None:
         self._path = path
         self._mutants = mutants
         self._seen: Counter[tuple[str, str]] = Counter()
         self._function = ""
-        self._in_rule = False
-        self._in_predicate = False
+
+    def ignore_check(self, node: ast.Expr) -> ast.AST:
+        """Add a switch that ignores the error of a statement such as `require_…()`."""
+        call = node.value.value if isinstance(node.value, ast.Await) else node.value
+        if not (isinstance(call, ast.Call) and _CHECK.search(ast.unparse(call.func))):
+            return self.generic_visit(node)
+        switch = self._switch("trip", call, f"ignore `{ast.unparse(call)}`")
+        reraise = ast.If(ast.UnaryOp(ast.Not(), switch), [ast.Raise()], [])
+        handler = ast.ExceptHandler(ast.Name("Exception", ast.Load()), None, [reraise])
+        return ast.copy_location(ast.Try([node], [handler], [], []), node)
+
+    def _add_mutant(self, node: ast.expr, change: str) -> int:
+        self._seen[self._function, change] += 1
+        occurrence = self._seen[self._function, change]
+        self._mutants.append(Mutant(self._path, node.lineno, self._function, change, occurrence))
+        return len(self._mutants) - 1
+
+    def _switch(self, name: str, node: ast.expr, change: str, *args: ast.expr) -> ast.expr:
+        number = ast.Constant(self._add_mutant(node, change))
+        function = ast.Attribute(ast.Name(BUILTIN_NAME, ast.Load()), name, ast.Load())
+        return ast.copy_location(ast.Call(function, [number, *args], []), node)
+
+
+class _GuardInstrumenter(Instrumenter, ast.NodeTransformer):
+    _in_rule = False
+    _in_predicate = False
 
     def visit_FunctionDef(self, node: ast.FunctionDef | ast.AsyncFunctionDef) -> ast.AST:
         outer = self._function, self._in_rule, self._in_predicate
@@ -114,13 +140,7 @@ class _Instrumenter(ast.NodeTransformer):
         return self.generic_visit(node)
 
     def visit_Expr(self, node: ast.Expr) -> ast.AST:
-        call = node.value.value if isinstance(node.value, ast.Await) else node.value
-        if not (isinstance(call, ast.Call) and _CHECK.search(ast.unparse(call.func))):
-            return self.generic_visit(node)
-        switch = self._switch("trip", call, f"ignore `{ast.unparse(call)}`")
-        reraise = ast.If(ast.UnaryOp(ast.Not(), switch), [ast.Raise()], [])
-        handler = ast.ExceptHandler(ast.Name("Exception", ast.Load()), None, [reraise])
-        return ast.copy_location(ast.Try([node], [handler], [], []), node)
+        return self.ignore_check(node)
 
     def _weaken(self, test: ast.expr, *, denies: bool, drop: bool = True) -> ast.expr:
         """Add switches that keep `test` from having the truth value `denies`."""
@@ -147,11 +167,3 @@ class _Instrumenter(ast.NodeTransformer):
             return test
         operands = test.left, ast.Constant(name), test.comparators[0], ast.Constant(denies)
         return self._switch("bound", test, f"`{ast.unparse(test)}` is off by one", *operands)
-
-    def _switch(self, name: str, node: ast.expr, change: str, *args: ast.expr) -> ast.expr:
-        number = ast.Constant(len(self._mutants))
-        self._seen[self._function, change] += 1
-        occurrence = self._seen[self._function, change]
-        self._mutants.append(Mutant(self._path, node.lineno, self._function, change, occurrence))
-        function = ast.Attribute(ast.Name(BUILTIN_NAME, ast.Load()), name, ast.Load())
-        return ast.copy_location(ast.Call(function, [number, *args], []), node)

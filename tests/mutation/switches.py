@@ -8,6 +8,9 @@ import builtins
 import marshal
 import mmap
 import operator
+import re
+import sqlite3
+from functools import partial
 from importlib.machinery import SourceFileLoader
 from pathlib import Path
 from types import CodeType
@@ -15,6 +18,17 @@ from typing import Any
 
 BUILTIN_NAME = "__switches__"
 _TRIPPED, _ACTIVE = 1, 2
+_SQL_MARK = re.compile(r"/\*mutant (\d+):(.*?)\*/")
+
+
+def mark_sql(number: int, is_alternative: bool) -> tuple[str, str]:
+    """Return the comments that go around a clause. `Switches.rewrite` uncomments them.
+
+    Many statements are built at import, before a mutant is active. The clause itself stays, because
+    it may have parameters.
+    """
+    override = "AND 1 = 0" if is_alternative else "OR 1 = 1"
+    return f"/*mutant {number}: (( */", f"/*mutant {number}: ) {override}) */"
 
 
 class Switches:
@@ -41,6 +55,10 @@ class Switches:
     def clause(self, number: int, value: object, denies: bool) -> object:
         """Return a clause's value. The mutant never denies."""
         return not denies if bool(value) == denies and self.trip(number) else value
+
+    def rewrite(self, sql: str) -> str:
+        """Return a statement without the active mutant's clause. Running it trips all clauses."""
+        return _SQL_MARK.sub(lambda mark: mark[2] if self.trip(int(mark[1])) else "", sql)
 
     def bound(self, number: int, left: Any, name: str, right: Any, denies: bool) -> object:
         """Compare two values. The mutant allows the first value that the original denies."""
@@ -72,5 +90,10 @@ def install(directory: Path) -> Switches:
     def get_code(self: SourceFileLoader, fullname: str) -> CodeType | None:
         return modules.get(self.path) or original(self, fullname)
 
+    class Connection(sqlite3.Connection):
+        def execute(self, sql: str, parameters: Any = (), /) -> sqlite3.Cursor:
+            return super().execute(switches.rewrite(sql), parameters)
+
     SourceFileLoader.get_code = get_code
+    sqlite3.connect = partial(sqlite3.connect, factory=Connection)
     return switches
