@@ -1,7 +1,8 @@
 // An input device with one program's sound, on PulseAudio or PipeWire.
 //
 // The program's streams are only listened to, as a volume meter does. They are never moved, so the
-// player hears no delay, and no failure here can silence them.
+// player hears no delay, and no failure here can silence them. This process mixes them itself. A
+// virtual output would do that too, but the system may move every program there, including the call.
 
 package main
 
@@ -10,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -20,13 +22,9 @@ import (
 
 const (
 	// The web client preselects the device with this prefix.
-	devicePrefix   = "Hearth stream: "
-	mixName        = "hearth_stream_mix"
-	mixDescription = title + " (internal)"
-	sourceName     = "hearth_stream"
+	devicePrefix = "Hearth stream: "
+	sourceName   = "hearth_stream"
 
-	sampleRate     = 48_000
-	bytesPerMs     = sampleRate / 1000 * 2 * 4
 	maxProgramName = 60
 	soundTimeout   = 5 * time.Second
 )
@@ -68,7 +66,6 @@ func programOf(input *proto.GetSinkInputInfoReply) soundProgram {
 type tap struct {
 	input    uint32
 	record   uint32
-	playback uint32
 	isBroken bool
 }
 
@@ -76,7 +73,9 @@ type soundDevice struct {
 	client *proto.Client
 	conn   io.Closer
 	// program is the one for which the device exists.
-	program soundProgram
+	program     soundProgram
+	mixer       mixer
+	stopFeeding func()
 
 	// mutex guards taps, which the client's goroutine reads.
 	mutex sync.Mutex
@@ -112,34 +111,13 @@ func (d *soundDevice) update(chosen soundProgram) soundState {
 	if err == nil && chosen != d.program {
 		err = d.replaceDevice(chosen)
 	}
-	if err == nil {
-		err = d.openTaps(wanted)
-	}
 	if err != nil {
 		state.Problem = "Can't create the device. Retrying."
 		d.disconnect()
-	} else if d.muteWhileShared(inputs) {
-		state.Problem = "Paused, because your sound plays on " + mixDescription + ". Choose another output."
+		return state
 	}
+	d.openTaps(wanted)
 	return state
-}
-
-// muteWhileShared reports whether other programs play into the mix, which viewers must not hear.
-// The server sends them all there, with the call, when the last real output is unplugged.
-func (d *soundDevice) muteWhileShared(inputs proto.GetSinkInputInfoListReply) bool {
-	var mix proto.GetSinkInfoReply
-	if d.program == (soundProgram{}) || d.client.Request(&proto.GetSinkInfo{SinkIndex: proto.Undefined, SinkName: mixName}, &mix) != nil {
-		return false
-	}
-	isShared := slices.ContainsFunc(inputs, func(input *proto.GetSinkInputInfoReply) bool {
-		return input.SinkIndex == mix.SinkIndex && input.Properties["application.name"].String() != title
-	})
-	// The server may restore an earlier device's mute, so only its state counts. The next update retries.
-	var source proto.GetSourceInfoReply
-	if d.client.Request(&proto.GetSourceInfo{SourceIndex: proto.Undefined, SourceName: sourceName}, &source) == nil && source.Mute != isShared {
-		_ = d.client.Request(&proto.SetSourceMute{SourceIndex: source.SourceIndex, Mute: isShared}, nil)
-	}
-	return isShared
 }
 
 func (d *soundDevice) connect() error {
@@ -150,7 +128,7 @@ func (d *soundDevice) connect() error {
 	d.client = client
 	d.conn = conn
 	client.SetTimeout(soundTimeout)
-	client.Callback = func(message any) { d.handle(client, message) }
+	client.Callback = d.handle
 	properties := proto.PropList{
 		"application.name":       proto.PropListString(title),
 		"application.process.id": proto.PropListString(fmt.Sprint(os.Getpid())),
@@ -172,6 +150,7 @@ func (d *soundDevice) disconnect() {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
 	d.taps = nil
+	d.mixer.clear()
 }
 
 func (d *soundDevice) replaceDevice(program soundProgram) error {
@@ -180,27 +159,33 @@ func (d *soundDevice) replaceDevice(program soundProgram) error {
 		return err
 	}
 	d.endRecordings()
-	// The source goes first. Without the mix, the server could attach it to a microphone.
-	for _, argument := range []string{"source_name=" + sourceName + " ", "sink_name=" + mixName + " "} {
-		for _, module := range modules {
-			if strings.HasPrefix(module.ModuleArgs, argument) {
-				_ = d.client.Request(&proto.UnloadModule{ModuleIndex: module.ModuleIndex}, nil) // It may be gone.
-			}
+	for _, module := range modules {
+		if strings.HasPrefix(module.ModuleArgs, "source_name="+sourceName+" ") {
+			_ = d.client.Request(&proto.UnloadModule{ModuleIndex: module.ModuleIndex}, nil) // It may be gone.
 		}
+	}
+	if d.stopFeeding != nil {
+		d.stopFeeding()
+		d.stopFeeding = nil
 	}
 	d.program = program
 	if program == (soundProgram{}) {
 		return nil
 	}
-	mix := fmt.Sprintf(`sink_name=%s rate=%d channels=2 norewinds=1 sink_properties="device.description='%s'"`,
-		mixName, sampleRate, mixDescription)
-	if err := d.client.Request(&proto.LoadModule{Name: "module-null-sink", Args: mix}, &proto.LoadModuleReply{}); err != nil {
+	// The server lets everybody open its FIFO, so that exists only briefly, in a private directory.
+	directory, err := os.MkdirTemp(runtimePath(""), "hearth-stream-")
+	if err != nil {
 		return err
 	}
-	// Chromium doesn't list monitors, so the mix needs a source of its own.
-	source := fmt.Sprintf(`source_name=%s master=%s.monitor channels=2 source_properties="device.description='%s'"`,
-		sourceName, mixName, devicePrefix+withoutQuotes.Replace(program.Name))
-	return d.client.Request(&proto.LoadModule{Name: "module-remap-source", Args: source}, &proto.LoadModuleReply{})
+	defer os.RemoveAll(directory)
+	fifo := filepath.Join(directory, "sound")
+	arguments := fmt.Sprintf(`source_name=%s file="%s" format=float32le rate=%d channels=2 source_properties="device.description='%s'"`,
+		sourceName, fifo, sampleRate, devicePrefix+withoutQuotes.Replace(program.Name))
+	if err := d.client.Request(&proto.LoadModule{Name: "module-pipe-source", Args: arguments}, &proto.LoadModuleReply{}); err != nil {
+		return err
+	}
+	d.stopFeeding, err = d.mixer.feed(fifo)
+	return err
 }
 
 // endRecordings precedes the device's removal, after which the server would give its listeners the microphone.
@@ -231,14 +216,13 @@ func (d *soundDevice) closeTaps(wanted []uint32) {
 	})
 	d.mutex.Unlock()
 	for _, t := range closed {
-		// The server may have ended either stream.
-		_ = d.client.Request(&proto.DeleteRecordStream{StreamIndex: t.record}, nil)
-		_ = d.client.Request(&proto.DeletePlaybackStream{StreamIndex: t.playback}, nil)
+		_ = d.client.Request(&proto.DeleteRecordStream{StreamIndex: t.record}, nil) // It may have ended.
+		d.mixer.remove(t.record)
 	}
 }
 
-func (d *soundDevice) openTaps(wanted []uint32) error {
-	// Without these, PipeWire would replace a vanished stream with the microphone, or the mix with the speakers.
+func (d *soundDevice) openTaps(wanted []uint32) {
+	// Without these, PipeWire would replace a vanished stream with the microphone.
 	properties := proto.PropList{
 		"media.name":          proto.PropListString("Stream sound"),
 		"node.dont-fallback":  proto.PropListString("true"),
@@ -248,50 +232,35 @@ func (d *soundDevice) openTaps(wanted []uint32) error {
 		if slices.ContainsFunc(d.taps, func(t *tap) bool { return t.input == input }) {
 			continue
 		}
-		var playback proto.CreatePlaybackStreamReply
-		err := d.client.Request(&proto.CreatePlaybackStream{
-			SampleSpec: sampleSpec, ChannelMap: stereo, ChannelVolumes: proto.ChannelVolumes{uint32(proto.VolumeNorm), uint32(proto.VolumeNorm)},
-			SinkIndex: proto.Undefined, SinkName: mixName, SyncID: input, NoMove: true, Properties: properties,
-			// The maximum bounds the delay if the two devices' clocks drift apart.
-			BufferMaxLength: 250 * bytesPerMs, BufferTargetLength: 100 * bytesPerMs,
-			BufferPrebufferLength: 60 * bytesPerMs, BufferMinimumRequest: 20 * bytesPerMs, EarlyRequests: true,
-		}, &playback)
-		if err != nil {
-			return err
-		}
 		var record proto.CreateRecordStreamReply
-		err = d.client.Request(&proto.CreateRecordStream{
+		err := d.client.Request(&proto.CreateRecordStream{
 			SampleSpec: sampleSpec, ChannelMap: stereo, ChannelVolumes: proto.ChannelVolumes{uint32(proto.VolumeNorm), uint32(proto.VolumeNorm)},
 			SourceIndex: proto.Undefined, DirectOnInputIndex: input, NoMove: true, Properties: properties,
 			BufferMaxLength: 250 * bytesPerMs, BufferFragSize: 20 * bytesPerMs, AdjustLatency: true,
 		}, &record)
 		if err != nil {
 			// The stream has just ended. The device must stay, because a browser may be using it.
-			_ = d.client.Request(&proto.DeletePlaybackStream{StreamIndex: playback.StreamIndex}, nil)
 			continue
 		}
 		d.mutex.Lock()
-		d.taps = append(d.taps, &tap{input: input, record: record.StreamIndex, playback: playback.StreamIndex})
+		d.taps = append(d.taps, &tap{input: input, record: record.StreamIndex})
 		d.mutex.Unlock()
 	}
-	return nil
 }
 
 // handle runs in the client's goroutine, so it must not make requests.
-func (d *soundDevice) handle(client *proto.Client, message any) {
+func (d *soundDevice) handle(message any) {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
 	for _, t := range d.taps {
 		switch message := message.(type) {
 		case *proto.DataPacket:
 			if message.StreamIndex == t.record && !t.isBroken {
-				_ = client.Send(t.playback, message.Data) // The next update notices a lost connection.
+				d.mixer.add(t.record, message.Data)
 			}
 		case *proto.RecordStreamKilled:
 			// PulseAudio ends the tap when the program moves to another output.
 			t.isBroken = t.isBroken || message.StreamIndex == t.record
-		case *proto.PlaybackStreamKilled:
-			t.isBroken = t.isBroken || message.StreamIndex == t.playback
 		}
 	}
 }

@@ -231,12 +231,8 @@ async def test_the_device_has_only_one_program_and_a_crash_leaves_nothing(
         await sound.carries(*everything)
         await sound.carries("hearth_stream", {LEFT_HZ}, {RIGHT_HZ}, others)
 
-        # Without any other output, the server sends all programs to the companion's.
-        await sound.pactl("set-default-sink hearth_stream_mix")
-        await sound.carries("hearth_stream_mix.monitor", {CALL_HZ}, {CALL_HZ}, set())
-        await sound.carries("hearth_stream", set(), set(), others)
-        await sound.pactl("set-default-sink headphones")
-        await sound.carries("hearth_stream", {LEFT_HZ}, {RIGHT_HZ}, others)
+        # The system can't move the call to an output of the companion, because it has none.
+        assert "hearth" not in await sound.pactl("list short sinks")
 
         # Whoever records the device must not be handed the microphone.
         recorder = desktop.start("parec", "--device=hearth_stream", "--verbose", os.devnull)

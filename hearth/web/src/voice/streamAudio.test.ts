@@ -132,7 +132,7 @@ test("a device that goes and returns without any event is followed too", async (
 
 test.each([
   ["Linux Chrome/", "Cable", ["Headset", "Cable"], "Guarded"],
-  ["Linux Chrome/", GAME, ["Headset", GAME], GAME],
+  ["Linux Chrome/", GAME, ["Headset", GAME], "Guarded"],
   ["Linux Chrome/", GAME, [GAME], "Guarded"],
   ["Linux Firefox/", "Cable", ["Headset", "Cable"], "Cable"],
 ])("in %s, %s among %j is sent as %s", async (userAgent, choice, connected, expected) => {

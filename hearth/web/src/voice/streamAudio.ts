@@ -16,10 +16,6 @@ const FRESH_CAPTURE_MS = 5_000;
  */
 const allowsMoves = (): boolean => navigator.userAgent.includes("Linux") && !navigator.userAgent.includes("Firefox/");
 
-/** The companion ends all captures before it removes its device. That leaves the case that the device is the default. */
-const needsGuard = (input: Device, inputs: Device[]): boolean =>
-  allowsMoves() && (!isCompanionDevice(input.name) || inputs.length === 1);
-
 const joinIds = (inputs: Device[]): string => inputs.map(({ id }) => id).join();
 
 export interface StreamAudioListener {
@@ -94,7 +90,7 @@ export class StreamAudio {
   }
 
   private async open(input: Device, inputs: Device[]): Promise<void> {
-    const isGuarded = needsGuard(input, inputs);
+    const isGuarded = allowsMoves();
     try {
       const media = await openStreamInput(input.id);
       // Chromium refuses a default that is an output's monitor, which is no microphone either.
