@@ -291,8 +291,8 @@ class MetricsConfig(Struct, frozen=True, kw_only=True):
     """Access to the [metrics](../operate/monitoring.md#prometheus-metrics) at `/metrics`."""
 
     token: Secret | None = None
-    """A client that sends `Authorization: Bearer TOKEN` can read `/metrics` from anywhere. If it is
-    not set, only requests from this machine are answered, and only without a proxy."""
+    """A client must send `Authorization: Bearer TOKEN` to read `/metrics`. By default, Hearth
+    generates the token, and `hearth admin metrics-token` prints it."""
 
 
 class LogConfig(Struct, frozen=True, kw_only=True):

@@ -5,6 +5,7 @@ from pathlib import Path
 
 from msgspec import Struct, field
 
+from hearth.core.encryption import keyed_hash
 from hearth.core.messages.files.attachments import MediaLimits
 from hearth.core.messages.gifs.direct import DirectGifsObject
 from hearth.core.messages.limits import ContentLimits
@@ -16,6 +17,7 @@ class RuntimeSettings(Struct, kw_only=True):
 
     key: bytes = field(default_factory=lambda: secrets.token_bytes(32))
     """The server's secret key. A random one makes encrypted data unreadable after a restart."""
+    metrics_token: str | None = None
     name: str = "Hearth"
     """The server's display name."""
     identity: ServerIdentity = ServerIdentity()
@@ -72,3 +74,7 @@ class RuntimeSettings(Struct, kw_only=True):
     """How long moderator actions can be undone."""
     guests_check_voice: bool = True
     """Whether users without an account can test their voice connection."""
+
+    def get_metrics_token(self) -> str:
+        """Return the token for `/metrics`. The default isn't stored, and all nodes agree on it."""
+        return self.metrics_token or keyed_hash(self.key, "metrics token", b"").hex()

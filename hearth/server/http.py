@@ -76,7 +76,6 @@ def create_http_server(
         metrics=metrics,
         report=hooks.render_metrics,
         unready=hooks.unready_reason,
-        metrics_token=config.metrics.token,
         # Loading the web client in a cluster's leader would slow down failover.
         has_clients=config.cluster.address is None or not runtime.is_leader,
         workers=1 if worker is None else worker.pool_size,

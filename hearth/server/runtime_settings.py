@@ -17,6 +17,7 @@ def build_runtime_settings(config: Config, key: bytes) -> RuntimeSettings:
     return RuntimeSettings(
         scale=config.limits.scale,
         key=key,
+        metrics_token=config.metrics.token,
         name=config.server.name,
         identity=build_identity(config.server),
         icon=load_icon(config.server),

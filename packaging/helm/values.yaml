@@ -40,7 +40,7 @@ ingress:
     nginx.ingress.kubernetes.io/proxy-request-buffering: "off"
     nginx.ingress.kubernetes.io/proxy-read-timeout: "120"
     nginx.ingress.kubernetes.io/proxy-send-timeout: "120"
-    # The paths of webhooks and uploads contain secret tokens.
+    # URLs contain secret tokens, invite codes and search terms.
     nginx.ingress.kubernetes.io/enable-access-log: "false"
 
 voice:

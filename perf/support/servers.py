@@ -16,6 +16,7 @@ from perf.support.harness import (
     free_port,
     module_command,
 )
+from tests.support.harness import METRICS_TOKEN
 from tests.support.integration.tls import ending_in
 from tests.support.paths import ROOT
 
@@ -26,6 +27,7 @@ def _environment() -> dict[str, str]:
         "HEARTH_LIMITS_SCALE": "1000000",
         # Links in the messages of a measurement lead to real hosts.
         "HEARTH_PREVIEWS_ENABLED": "false",
+        "HEARTH_METRICS_TOKEN": METRICS_TOKEN,
         "PYTHONPYCACHEPREFIX": str(BUILD / "bytecode"),
         # Import the modules of this checkout, whatever is installed.
         "PYTHONPATH": str(ROOT),

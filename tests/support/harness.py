@@ -95,6 +95,10 @@ def reserve_port() -> int:
             return port
 
 
+METRICS_TOKEN = "a-token-for-the-metrics"
+METRICS_HEADERS = {"Authorization": f"Bearer {METRICS_TOKEN}"}
+
+
 class AdminError(Exception):
     """The server rejected an admin operation."""
 
@@ -116,6 +120,7 @@ class Server:
         self.port = port
         # Links in messages lead to real hosts. A test of previews turns them on for its own site.
         ours = {"HEARTH_LIMITS_SCALE": str(scale), "HEARTH_PREVIEWS_ENABLED": "false"}
+        ours["HEARTH_METRICS_TOKEN"] = METRICS_TOKEN
         self.env = {**os.environ, **ours, **env}
         self.prefix: tuple[str, ...] = ()
         """A command prefix, such as a wrapper program."""

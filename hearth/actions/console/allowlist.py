@@ -165,6 +165,7 @@ EXCLUDED_OPERATIONS: dict[str, str] = {
     "join_guild": "needs the guild in its path; `add_member` runs it",
     "join_bot": "needs the guild in its path; `add_member` runs it",
     "report_push": "belongs to `hearth doctor`; users test their devices in their own settings",
+    "show_metrics_token": "prints a token",
     "show_stats": "takes long; `start_task` runs it",
     "check_storage": "takes long; `start_task` does the same",
     "confirm_clock": "the system time must be checked on the machine",

@@ -346,6 +346,12 @@ async def measure_guild(scope: OperatorScope, body: GuildSelector) -> GuildUsage
     return GuildUsage(str(row.id), row.name, count, size, row.files, row.file_bytes)
 
 
+@operation(name="show_metrics_token")
+async def show_metrics_token(scope: OperatorScope) -> dict[str, str]:
+    """Return the token for `/metrics`."""
+    return {"token": scope.runtime.settings.get_metrics_token()}
+
+
 @operation(name="show_stats")
 async def show_stats(scope: OperatorScope) -> ServerStats:
     """Return the statistics of the server."""

@@ -87,6 +87,14 @@ def rebuild_search(operator: AdminClient) -> None:
     operator.show(value, f"Deleted the index of {count}. The server will rebuild it.")
 
 
+@admin.command("metrics-token")
+@admin_command
+def metrics_token(operator: AdminClient) -> None:
+    """Print the token that Prometheus needs to read /metrics."""
+    value = operator.call("show_metrics_token")
+    operator.show(value, value["token"])
+
+
 @admin.command()
 @admin_command
 def stats(operator: AdminClient) -> None:

@@ -18,6 +18,9 @@ server {
     ssl_certificate /etc/letsencrypt/live/$host/fullchain.pem;
     ssl_certificate_key /etc/letsencrypt/live/$host/privkey.pem;
     client_max_body_size 0;
+    # Both logs would record URLs, which contain secret tokens, invite codes and search terms.
+    access_log off;
+    error_log /dev/null;
 
     location / {
         proxy_pass http://127.0.0.1:$port;
@@ -31,20 +34,25 @@ server {
         proxy_buffering off;
         proxy_request_buffering off;
         proxy_read_timeout 120s;
-
-        # These paths contain secret tokens.
-        location ~ ^/(api/(v[0-9]+/)?(webhooks|interactions)|upload)/ {
-            proxy_pass http://127.0.0.1:$port;
-            access_log off;
-            error_log /dev/null;
-        }
     }
 }
 """
 
 _CADDY = """\
-# Add to /etc/caddy/Caddyfile
+# Add to the top of /etc/caddy/Caddyfile. If it has global options, merge the first block into them.
 # Afterwards: systemctl reload caddy
+{
+	# Errors would be logged with their URLs, which contain secret tokens and search terms.
+	log {
+		format filter {
+			wrap json
+			fields {
+				request delete
+			}
+		}
+	}
+}
+
 $host {
 	reverse_proxy 127.0.0.1:$port {
 		flush_interval -1
@@ -83,8 +91,9 @@ _APACHE = """\
     SSLCertificateKeyFile /etc/letsencrypt/live/$host/privkey.pem
     LimitRequestBody 0
     AllowEncodedSlashes NoDecode
-    # The paths of webhooks, interactions and uploads contain secret tokens.
+    # Both logs would record URLs, which contain secret tokens, invite codes and search terms.
     TransferLog /dev/null
+    LogLevel crit
     ProxyPreserveHost On
     RequestHeader set X-Forwarded-Proto https
     ProxyPass / http://127.0.0.1:$port/ upgrade=websocket timeout=120 nocanon

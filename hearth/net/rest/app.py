@@ -37,7 +37,7 @@ from hearth.core.ports.errors import OUTAGE_REASONS
 from hearth.core.serialization import encode
 from hearth.net.gateway.connection import Gateway, GatewayConnection
 from hearth.net.gateway.websocket.handshake import parse_handshake, upgrade_connection
-from hearth.net.proxies import FORWARDED_FOR, TrustedProxies, is_local, normalize_ip, rate_limit_key
+from hearth.net.proxies import TrustedProxies, normalize_ip, rate_limit_key
 from hearth.net.rest import companion, oauth, qr, unsubscribe, uploads
 from hearth.net.rest.api import RestApi, Route, header_text
 from hearth.net.rest.files import FileRoutes, png_response
@@ -117,7 +117,7 @@ class HttpApp:
 
     `count` charges a caller's global rate limit, and `limiter` counts gateway connections per IP
     address. `unready` returns why the server is not ready, or None. `report` returns the whole
-    server's metrics, which remote clients can read with `metrics_token`.
+    server's metrics.
     """
 
     def __init__(
@@ -132,7 +132,6 @@ class HttpApp:
         metrics: Metrics,
         report: Callable[[], Awaitable[str]],
         unready: Callable[[], Awaitable[str | None]],
-        metrics_token: str | None = None,
         has_clients: bool = True,
         workers: int = 1,
     ) -> None:
@@ -148,7 +147,6 @@ class HttpApp:
         """Whether a bot's media must come from the address of its gateway connection."""
         self._proxies = proxies
         self._limiter = limiter
-        self._metrics_token = metrics_token
         self._report = report
         self._unready = unready
         self.trust = TrustPage()
@@ -455,16 +453,9 @@ class HttpApp:
         return ApiResponse(503, encode({"status": reason}))
 
     async def _handle_metrics(self, request: web.BaseRequest) -> web.Response:
-        """Return the metrics, to callers with the token and to direct callers on this machine."""
-        token = self._metrics_token
-        authorization = header_text(request, "Authorization").encode()
-        has_token = token is not None and hmac.compare_digest(
-            authorization, f"Bearer {token}".encode()
-        )
-        if not has_token and (
-            not is_local(normalize_ip(request.remote))
-            or any(name in request.headers for name in _PROXY_HEADERS)
-        ):
+        """Return the metrics. Local callers need the token too: a tunnel's visitors look local."""
+        expected = f"Bearer {self.runtime.settings.get_metrics_token()}".encode()
+        if not hmac.compare_digest(header_text(request, "Authorization").encode(), expected):
             raise ApiError(UNAUTHORIZED)
         text = (await self._report()).encode()
         return web.Response(body=text, headers={"Content-Type": CONTENT_TYPE})
@@ -472,9 +463,6 @@ class HttpApp:
 
 _GATEWAY_PATHS = "/gateway", "/gateway/"
 _ARCHIVE_PATHS = "/archive", "/sitemap", "/robots.txt"
-
-_PROXY_HEADERS = (FORWARDED_FOR, "Forwarded", "Via", "X-Real-IP")
-"""Headers that proxies add to requests."""
 
 
 def _mark_for_setup(log: str, page: str) -> str:

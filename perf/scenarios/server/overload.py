@@ -29,6 +29,7 @@ from perf.support.evening.wire import READ_BUFFER, Connection, Link
 from perf.support.harness import BenchmarkError, Server, progress
 from perf.support.registry import Result, Scale, scenario
 from perf.support.seed import API
+from tests.support.harness import METRICS_HEADERS
 
 PEOPLE, OBSERVERS, CONNECTIONS = 500, 3, 1500
 CALIBRATION_CLIENTS = 32
@@ -111,7 +112,7 @@ class Load:
 
     async def metrics(self) -> str:
         """Return the lines about load shedding."""
-        _, _, body = await self._monitor.request("GET", "/metrics", {})
+        _, _, body = await self._monitor.request("GET", "/metrics", METRICS_HEADERS)
         return ", ".join(re.findall(r"(?m)^hearth_(?:overloaded|shed).*", body.decode()))
 
     def has_converged(self) -> bool:

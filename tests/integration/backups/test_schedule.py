@@ -23,7 +23,7 @@ from hearth.commands.doctor.backups import check_backups
 from hearth.config.load import load
 from tests.support.cli import hearth
 from tests.support.cluster.nodes import cluster, coordinator
-from tests.support.harness import Client, Server, is_running, wait_until
+from tests.support.harness import METRICS_HEADERS, Client, Server, is_running, wait_until
 from tests.support.integration.backups import history, open_to_others, send
 from tests.support.paths import ROOT
 from tests.support.requirements import missing, probe
@@ -142,7 +142,10 @@ async def test_the_schedule_makes_a_tested_backup_that_a_new_machine_restores(
     server.start()
     await wait_until(lambda: re.search("restored and verified|key=backup", server.log.read_text()))
     assert backup_env.alerts() == {}
-    async with aiohttp.ClientSession() as http, http.get(f"{server.url}/metrics") as got:
+    async with (
+        aiohttp.ClientSession() as http,
+        http.get(f"{server.url}/metrics", headers=METRICS_HEADERS) as got,
+    ):
         metrics = dict(line.rsplit(" ", 1) for line in (await got.text()).splitlines())
     assert float(metrics["hearth_backup_last_test_timestamp_seconds"]) > 0
     assert int(metrics["hearth_backup_sent_bytes_total"]) > len(IMAGE)

@@ -23,7 +23,14 @@ from hearth.config.sections import EmailConfig
 from tests.support.cli import hearth
 from tests.support.cluster.nodes import coordinator
 from tests.support.cluster.outages import kill, three_nodes
-from tests.support.harness import PASSWORD, Server, poll_until, reserve_port, wait_until
+from tests.support.harness import (
+    METRICS_HEADERS,
+    PASSWORD,
+    Server,
+    poll_until,
+    reserve_port,
+    wait_until,
+)
 from tests.support.services.s3 import S3Server
 from tests.support.services.smtp import link_in, mailbox
 
@@ -103,7 +110,10 @@ async def test_an_alert_reaches_operators_in_every_way(tmp_path: Path) -> None:
         await ann.connect()
         (alert,) = (await ann.event("SERVER_ALERTS_UPDATE"))["alerts"]
         assert alert["key"] == "disk-full"
-        async with aiohttp.ClientSession() as http, http.get(f"{server.url}/metrics") as response:
+        async with (
+            aiohttp.ClientSession() as http,
+            http.get(f"{server.url}/metrics", headers=METRICS_HEADERS) as response,
+        ):
             lines = (await response.text()).splitlines()
         assert [line[-2:] for line in lines if line.startswith("hearth_alerts")] == [" 1"]
         assert bob.gateway is not None

@@ -10,7 +10,7 @@ import aiohttp
 import pytest
 
 from tests.support.cli import hearth
-from tests.support.harness import POLL_INTERVAL_S, Client, Server, poll_until
+from tests.support.harness import METRICS_HEADERS, POLL_INTERVAL_S, Client, Server, poll_until
 from tests.support.integration.guilds import GuildEnv
 
 
@@ -96,7 +96,10 @@ async def test_special_characters_in_queries_cause_no_errors(guild_env: GuildEnv
     ):
         response = await guild_env.bob.get(f"/guilds/{guild_env.guild}/messages/search?{query}")
         assert response.status in (200, 400), (query, response.body)
-    async with aiohttp.ClientSession() as http, http.get(f"{guild_env.server.url}/metrics") as got:
+    async with (
+        aiohttp.ClientSession() as http,
+        http.get(f"{guild_env.server.url}/metrics", headers=METRICS_HEADERS) as got,
+    ):
         assert "hearth_errors_total 0" in await got.text()
     assert await contents(guild_env.bob, guild_env.guild, "content=hello", 1) == ["hello"]
 
@@ -165,7 +168,7 @@ async def test_metrics_report_the_delay_of_the_index(server: Server, guild_env: 
     async with aiohttp.ClientSession() as session:
 
         async def even() -> bool:
-            async with session.get(f"{server.url}/metrics") as response:
+            async with session.get(f"{server.url}/metrics", headers=METRICS_HEADERS) as response:
                 return "\nhearth_search_lag 0\n" in await response.text()
 
         await poll_until(even)

@@ -11,7 +11,8 @@ import pytest
 
 from hearth.actions.users.auth.attempts import FREE_ATTEMPTS_PER_IP
 from hearth.config.sections import ClusterConfig
-from tests.support.harness import PASSWORD, Server, poll_until, wait_until
+from tests.support.cli import hearth
+from tests.support.harness import METRICS_HEADERS, PASSWORD, Server, poll_until, wait_until
 
 TOKEN = "a long random text".replace(" ", "-")
 FOR, HOST, PROTO = "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto"
@@ -65,7 +66,7 @@ async def test_a_full_disk_is_not_ready(tmp_path: Path, http: aiohttp.ClientSess
     _, channel = server.guild("Den", "ann")
     assert await get(http, f"{server.url}/readyz") == (503, '{"status":"disk full"}')
     assert await get(http, f"{server.url}/healthz") == (200, '{"status":"ok"}')
-    assert "\nhearth_ready 0\n" in (await get(http, f"{server.url}/metrics"))[1]
+    assert "\nhearth_ready 0\n" in (await get(http, f"{server.url}/metrics", **METRICS_HEADERS))[1]
     assert (await ann.post(f"/channels/{channel}/messages", {"content": "hello"})).status == 503
     await ann.close()
     assert server.stop() == 0
@@ -83,7 +84,10 @@ async def test_running_requests_are_answered_during_a_stop(
     )
 
     async def both() -> bool:
-        return "hearth_http_connections 2" in (await get(http, f"{server.url}/metrics"))[1]
+        return (
+            "hearth_http_connections 2"
+            in (await get(http, f"{server.url}/metrics", **METRICS_HEADERS))[1]
+        )
 
     await poll_until(both)
     stopping = asyncio.create_task(asyncio.to_thread(server.stop))
@@ -104,7 +108,7 @@ async def test_metrics_are_available_on_the_same_machine(
     await ann.post(f"/channels/{channel}/messages", {"content": "a secret"})
     await ann.event("MESSAGE_CREATE")
     assert (await ann.get("/channels/1")).status == 404
-    status, text = await get(http, f"{server.url}/metrics")
+    status, text = await get(http, f"{server.url}/metrics", **METRICS_HEADERS)
     assert status == 200
     assert 'hearth_requests_total{operation="create_message",status="200"} 1\n' in text
     assert 'hearth_requests_total{operation="get_channel",status="404"} 1\n' in text
@@ -122,18 +126,21 @@ async def test_metrics_are_available_on_the_same_machine(
     await ann.close()
 
 
-async def test_metrics_need_a_token_from_other_machines(
-    server: Server, behind: Server, http: aiohttp.ClientSession
+async def test_metrics_never_leak_without_the_token(
+    tmp_path: Path, behind: Server, http: aiohttp.ClientSession
 ) -> None:
-    for name in (FOR, "Forwarded", "Via", "X-Real-IP"):
-        assert (await get(http, f"{server.url}/metrics", **{name: "192.0.2.1"}))[0] == 401
-    bearer = {FOR: "192.0.2.1", "Authorization": f"Bearer {TOKEN}"}
-    assert (await get(http, f"{behind.url}/metrics", **bearer))[0] == 200
-    for wrong in (f"Bearer {TOKEN}x", TOKEN, "Bearer ", "Bearer é"):
-        bearer["Authorization"] = wrong
-        assert (await get(http, f"{behind.url}/metrics", **bearer))[0] == 401
-        # Without this setting, no token gives access.
-        assert (await get(http, f"{server.url}/metrics", **bearer))[0] == 401
+    default = Server(tmp_path / "data")
+    del default.env["HEARTH_METRICS_TOKEN"]
+    default.start()
+    generated = hearth("admin", "--data", default.data, "metrics-token").stdout.strip()
+    for server, token, other in ((default, generated, TOKEN), (behind, TOKEN, generated)):
+        url = f"{server.url}/metrics"
+        assert (await get(http, url, Authorization=f"Bearer {token}"))[0] == 200
+        assert (await get(http, url))[0] == 401  # This is how a tunnel's visitor arrives.
+        for wrong in (f"Bearer {token}x", token, f"Bearer {other}", "Bearer ", "Bearer é"):
+            assert (await get(http, url, Authorization=wrong))[0] == 401
+    assert default.stop() == 0
+    assert generated not in default.log.read_text()
 
 
 async def test_the_public_address_comes_from_the_proxy(

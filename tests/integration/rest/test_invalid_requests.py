@@ -136,7 +136,7 @@ REQUESTS: dict[str, tuple[str, str, dict[str, Any], int, int]] = {
 
 HEADERS: dict[str, tuple[bytes, bytes, int]] = {
     "a token": (b"GET /api/v10/users/@me", b"Authorization: \xff", 401),
-    "the metrics' token": (b"GET /metrics", b"Authorization: \xff\r\nVia: x", 401),
+    "the metrics' token": (b"GET /metrics", b"Authorization: \xff", 401),
     "a host": (b"GET /api/v10/gateway", b"Host: \xff", 200),
     "a client": (b"POST /api/v10/auth/login", b"User-Agent: \xff\r\nX-Super-Properties: \xff", 200),
 }

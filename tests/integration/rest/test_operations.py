@@ -97,6 +97,7 @@ SOCKET: dict[str, dict[str, Any]] = {
     "show_guild": {"guild": "House"},
     "measure_guild": {"guild": "House"},
     "show_stats": {},
+    "show_metrics_token": {},
     "show_server": {},
     "show_figures": {},
     "show_server_settings": {},

@@ -22,7 +22,7 @@ from hearth.net.listeners import Listener, bind_sockets
 from hearth.net.rest.http_server import ConnectionLimiter, HttpServer
 from hearth.net.tls.certificate import ServerCertificate
 from tests.support.cli import hearth
-from tests.support.harness import Server, poll_until, wait_until
+from tests.support.harness import METRICS_HEADERS, Server, poll_until, wait_until
 
 MANY = 1000
 HALVES = (
@@ -47,7 +47,7 @@ async def metric(server: Server, name: str) -> float:
     """Return a value of /metrics."""
     async with (
         aiohttp.ClientSession() as http,
-        http.get(f"{server.url}/metrics", ssl=False) as response,
+        http.get(f"{server.url}/metrics", headers=METRICS_HEADERS, ssl=False) as response,
     ):
         text = await response.text()
     return float(text.partition(f"\n{name} ")[2].partition("\n")[0])

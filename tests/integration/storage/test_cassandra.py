@@ -23,7 +23,14 @@ from hearth.store.cassandra.connection import CassandraConnection
 from hearth.store.cassandra.tables import TABLES
 from hearth.store.cassandra.url import parse_cassandra_url
 from tests.support.cli import hearth
-from tests.support.harness import AdminError, Client, Server, poll_until, wait_until
+from tests.support.harness import (
+    METRICS_HEADERS,
+    AdminError,
+    Client,
+    Server,
+    poll_until,
+    wait_until,
+)
 from tests.support.integration.transfer import refusal
 from tests.support.link.tcp import TcpProxy
 from tests.support.services import cassandra
@@ -121,7 +128,7 @@ async def test_messages_are_rejected_while_cassandra_is_away(tmp_path: Path) -> 
             # Another server could not do more, so a proxy must not take this one away.
             async with http.get(f"{server.url}/readyz?role=rest") as ready:
                 assert ready.status == 200
-            async with http.get(f"{server.url}/metrics") as metrics:
+            async with http.get(f"{server.url}/metrics", headers=METRICS_HEADERS) as metrics:
                 text = await metrics.text()
         assert "\nhearth_ready 0\n" in text
         assert '\nhearth_storage_away{data="messages"} 1\n' in text

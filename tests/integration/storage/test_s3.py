@@ -15,7 +15,7 @@ from msgspec.structs import astuple
 from hearth.core.operator.exports import FAILED
 from hearth.store.files.bucket_location import BucketLocation
 from tests.support.cli import hearth
-from tests.support.harness import PASSWORD, Client, Server, poll_until, wait_until
+from tests.support.harness import METRICS_HEADERS, PASSWORD, Client, Server, poll_until, wait_until
 from tests.support.integration.imports import exported
 from tests.support.integration.personal_data import download_export, wait_for_export
 from tests.support.integration.s3 import fetched, send, sent
@@ -82,7 +82,10 @@ async def test_files_and_images_live_in_the_bucket(
     url = f"{server.url}/cdn/avatars/{avatar['id']}/{avatar['avatar']}.png?size=16"
     assert decode_image(await fetched(http, url)).format == "PNG"
     assert server.admin_call("check_storage")["faults"] == []
-    assert "hearth_bucket_requests_total" in await (await http.get(f"{server.url}/metrics")).text()
+    assert (
+        "hearth_bucket_requests_total"
+        in await (await http.get(f"{server.url}/metrics", headers=METRICS_HEADERS)).text()
+    )
 
 
 async def test_text_goes_on_while_the_bucket_is_away(

@@ -11,7 +11,8 @@ import pytest
 
 from tests.support.cli import hearth
 from tests.support.harness import Server, poll_until, reserve_port
-from tests.support.services.proxies import Proxy, ProxyCommand, program
+from tests.support.services import proxies
+from tests.support.services.proxies import CADDY_OFFLINE, Proxy, ProxyCommand, program
 
 
 def lines(name: str, server: Server, *changes: tuple[str, str]) -> str:
@@ -45,8 +46,7 @@ def nginx(folder: Path, servers: Sequence[Server], port: int, *pair: str) -> lis
 
 def caddy(folder: Path, servers: Sequence[Server], port: int, *pair: str) -> list[str]:
     site = r"localhost \{", f"https://localhost:{port} {{\nbind 127.0.0.1\ntls {' '.join(pair)}"
-    head = "{\nadmin off\nauto_https off\n}\n"
-    (folder / "conf").write_text(head + lines("caddy", servers[0], site))
+    (folder / "conf").write_text(lines("caddy", servers[0], site, CADDY_OFFLINE))
     return ["caddy", "run", "--adapter", "caddyfile", "--config", str(folder / "conf")]
 
 
@@ -124,13 +124,26 @@ async def test_requests_and_the_gateway_pass(
             url = f"{proxy.url}/api/v10{path}/reactions/%23%EF%B8%8F%E2%83%A3/@me"
             async with http.put(url, headers={"Authorization": ann.token}) as reply:
                 assert reply.status == 204
-            async with http.put(f"{proxy.url}/upload/secret-name", data=b"c") as reply:
-                assert reply.status == 404
     finally:
         proxy.process.kill() if recipe is traefik else proxy.process.terminate()
         proxy.process.wait()  # A Traefik that has just started can hang at an orderly stop.
     assert hook.body["token"] not in logged(tmp_path)
-    assert "secret-name" not in logged(tmp_path)
+
+
+@pytest.mark.parametrize("recipe", [nginx, caddy, apache2, proxies.nginx, proxies.caddy])
+async def test_no_url_leaks_into_a_log(recipe: ProxyCommand, tmp_path: Path) -> None:
+    """Proxies log a failed request even without an access log, so this server is down."""
+    program(recipe)
+    proxy = Proxy(recipe, tmp_path, Server(tmp_path / "data", port=reserve_port()))
+    referrer = {"Referer": "https://localhost/invite/s3cret"}
+    try:
+        async with proxy.http() as http:
+            for path in ("/invite/s3cret", "/cdn/a?hm=s3cret", "/api/v10/search?content=s3cret"):
+                async with http.get(proxy.url + path, headers=referrer) as reply:
+                    assert reply.status in (502, 503)
+    finally:
+        proxy.stop()
+    assert "s3cret" not in logged(tmp_path)
 
 
 def test_only_a_domain_gets_into_the_lines() -> None:

@@ -85,9 +85,9 @@ async def test_messages_and_resuming_work_through_a_proxy(
     await ann.close()
 
 
-async def test_the_proxy_hides_metrics(proxy: Proxy, http: aiohttp.ClientSession) -> None:
+async def test_metrics_stay_private(proxy: Proxy, http: aiohttp.ClientSession) -> None:
     async with http.get(f"{proxy.url}/metrics") as response:
-        assert response.status == 404
+        assert response.status == 401
     async with http.get(f"{proxy.url}/healthz") as response:
         assert await response.json() == {"status": "ok"}
     # The server decides about large bodies, not the proxy.

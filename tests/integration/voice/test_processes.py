@@ -12,7 +12,7 @@ import pytest
 from hearth.core.voice.media_messages import MAX_FRAME_BYTES, VIDEO, MediaMessage
 from hearth.net.voice.protocol import DISCONNECTED
 from hearth.sfu.processes import WATCHDOG_INTERVAL_S
-from tests.support.harness import Server, is_running, poll_until, wait_until
+from tests.support.harness import METRICS_HEADERS, Server, is_running, poll_until, wait_until
 from tests.support.integration.guilds import GuildEnv
 from tests.support.integration.voice import (
     VoiceGuild,
@@ -109,7 +109,10 @@ async def test_calls_reconnect_after_a_crash_of_the_voice_process(
         return (now["pid"] != before["pid"], now["restarts"], now["peers"]) == (True, 1, 3)
 
     await poll_until(counted)
-    async with aiohttp.ClientSession() as http, http.get(f"{server.url}/metrics") as response:
+    async with (
+        aiohttp.ClientSession() as http,
+        http.get(f"{server.url}/metrics", headers=METRICS_HEADERS) as response,
+    ):
         text = await response.text()
     for line in ('hearth_voice_peers{process="0"} 3', 'hearth_voice_restarts_total{process="0"} 1'):
         assert line in text.splitlines()

@@ -23,7 +23,14 @@ from tests.support.cli import hearth
 from tests.support.cluster.voice_traffic import Caller, run_call, wait_for_audio
 from tests.support.earlier_versions import RELEASES, check_out, write_executable
 from tests.support.fork_server import override_constants
-from tests.support.harness import Gateway, Server, is_running, poll_until, wait_until
+from tests.support.harness import (
+    METRICS_HEADERS,
+    Gateway,
+    Server,
+    is_running,
+    poll_until,
+    wait_until,
+)
 from tests.support.integration.guilds import GuildEnv
 from tests.support.integration.workers import (
     PROCESSES,
@@ -53,7 +60,7 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
 
 async def metric(server: Server, name: str) -> int:
     """Return one metric of the whole server."""
-    async with aiohttp.request("GET", f"{server.url}/metrics") as response:
+    async with aiohttp.request("GET", f"{server.url}/metrics", headers=METRICS_HEADERS) as response:
         lines = (await response.text()).splitlines()
     return next(int(line.split()[1]) for line in lines if line.startswith(f"{name} "))
 

@@ -26,7 +26,15 @@ from hearth.core.cluster.status import STATUS_SOCKET
 from tests.support import hang_injection
 from tests.support.cluster.namespaces import NamespaceBridge, NetworkNamespace
 from tests.support.cluster.waits import waiting_for
-from tests.support.harness import WAIT_TIMEOUT_S, Client, Server, backoff, is_running, reserve_port
+from tests.support.harness import (
+    METRICS_HEADERS,
+    WAIT_TIMEOUT_S,
+    Client,
+    Server,
+    backoff,
+    is_running,
+    reserve_port,
+)
 from tests.support.services import cassandra, postgres, valkey
 from tests.support.services.s3 import S3Server, settings
 
@@ -112,7 +120,7 @@ class Node(Server):
         try:
             timeout = aiohttp.ClientTimeout(total=within_s)
             async with (
-                aiohttp.ClientSession(timeout=timeout) as http,
+                aiohttp.ClientSession(timeout=timeout, headers=METRICS_HEADERS) as http,
                 http.get(self.url + path, ssl=self.tls or True) as response,
             ):
                 return response.status, await response.text()

@@ -25,6 +25,9 @@ PACKAGING = ROOT / "packaging"
 
 ROLES = "rest", "gateway"
 
+CADDY_OFFLINE = r"\n\{\n", "\n{\n\tadmin off\n\tauto_https off\n"
+"""The change that keeps Caddy from its admin port and from certificate authorities."""
+
 
 def program(recipe: ProxyCommand) -> str:
     """Return the program of a configuration, or skip the test."""
@@ -68,7 +71,7 @@ def nginx(
     file.write_text(
         f"{user}daemon off;\nworker_processes 1;\nerror_log {folder / 'error.log'};\n"
         f"pid {folder / 'pid'};\nevents {{}}\n"
-        f"http {{\naccess_log off;\n{paths}{recipe}}}\n"
+        f"http {{\naccess_log {folder / 'access.log'};\n{paths}{recipe}}}\n"
     )
     return ["nginx", "-c", str(file)]
 
@@ -84,9 +87,10 @@ def caddy(
             f"\nhttps://localhost:{port} {{\n\tbind 127.0.0.1\n\ttls {certificate} {key}\n",
         ),
         (r"127\.0\.0\.1:8080", f"127.0.0.1:{servers[0].port}"),
+        CADDY_OFFLINE,
     )
     file = folder / "Caddyfile"
-    file.write_text(f"{{\n\tadmin off\n\tauto_https off\n}}\n{recipe}")
+    file.write_text(recipe)
     return ["caddy", "run", "--adapter", "caddyfile", "--config", str(file)]
 
 

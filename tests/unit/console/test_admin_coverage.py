@@ -29,6 +29,7 @@ TERMINAL = {
     "confirm-removals": "vouches for the group map, which must be checked in the config file",
     "user token": "prints a token",
     "bot token": "prints a token",
+    "metrics-token": "prints a token",
     "user export": "writes private messages to a file",
     "backup": "writes all data, unencrypted, to any directory; the console makes encrypted backups",
     "repair": "replaces the files of a stopped server",

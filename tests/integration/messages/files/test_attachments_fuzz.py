@@ -11,6 +11,7 @@ from pathlib import Path
 import aiohttp
 import pytest
 
+from tests.support.harness import METRICS_HEADERS
 from tests.support.integration.guilds import GuildEnv
 from tests.support.samples import audio_video
 from tests.support.samples.images import SECRET, animation, photograph, still
@@ -117,7 +118,7 @@ async def test_broken_uploads_get_an_answer_and_leave_nothing(
                     assert got.status == 200
                     if file.get("width"):
                         assert SECRET not in await got.read(), number
-        async with http.get(f"{guild_env.server.url}/metrics") as got:
+        async with http.get(f"{guild_env.server.url}/metrics", headers=METRICS_HEADERS) as got:
             assert "hearth_errors_total 0" in await got.text()
     assert taken > 10
     assert refused > 10
