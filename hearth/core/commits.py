@@ -400,7 +400,7 @@ def with_capped_bots(
     These bots may gain or lose channels. Saving the integration makes every process recompute their
     visibility.
     """
-    if before is None or before.guild is None or not before.guild.bots_capped:
+    if before is None or not before.integrations:
         return save
     entities = (*save, *delete)
     changed = {entity.user_id for entity in entities if isinstance(entity, Member)}

@@ -328,11 +328,12 @@ def resolve_permissions(
         if trace is not None:
             trace.append(PermissionStep(PermissionRule.OWNER, user_id, ALL_PERMISSIONS))
         return ALL_PERMISSIONS
-    if guild.bots_capped and capped and user_id in snapshot.integrations:
+    added = snapshot.integrations.get(user_id)
+    if added is not None and capped and not added.is_cap_deferred:
         own = resolve_permissions(
             snapshot, member, channel, wall_ms, trace, capped=False, muted=muted, masked=masked
         )
-        sponsor_id = snapshot.integrations[user_id].user_id
+        sponsor_id = added.user_id
         sponsor = snapshot.members.get(sponsor_id)
         sponsor_bits = 0
         if sponsor is not None:
@@ -587,7 +588,7 @@ def _describe_step(snapshot: Snapshot, name: str, step: PermissionStep, touched:
         case PermissionRule.HELD:
             return f"{name} is held back by the rules, the raid queue or automod, and can only read"
         case PermissionRule.SPONSOR:
-            return f"the person who added {name} lacks {names}, and this guild caps its bots"
+            return f"the person who added {name} lacks {names}, and a bot has no more than they do"
         case PermissionRule.MEMBER_OVERWRITE:
             subject = f"the overwrite for {name}"
         case _:
@@ -634,8 +635,8 @@ def outranks(snapshot: Snapshot, actor: Member, target: Member | Role) -> bool:
     no higher than its sponsor.
     """
     owner_id = snapshot.required_guild.owner_id
-    if snapshot.required_guild.bots_capped and actor.user_id in snapshot.integrations:
-        sponsor = snapshot.members.get(snapshot.integrations[actor.user_id].user_id)
+    if (sponsor_id := snapshot.sponsor_id(actor.user_id)) is not None:
+        sponsor = snapshot.members.get(sponsor_id)
         if sponsor is None or not outranks(snapshot, sponsor, target):
             return False
     if isinstance(target, Member):

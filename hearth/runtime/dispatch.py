@@ -301,7 +301,7 @@ def _wrap_result(value: object, rate_limit: RateLimitStatus | None) -> Operation
 def _charge(call: _Call, aggregate: Aggregate) -> RateLimitStatus | None:
     operation, caller, params = call.operation, call.caller, call.params
     if operation.scope.token_in_path:
-        caller = operation.scope.rate_limit_principal(aggregate, caller, params)
+        caller = operation.scope.rate_limit_principal(call.runtime, aggregate, caller, params)
     # As on Discord, each value of the "major parameter" has a separate limit.
     if operation.per_session:
         major = caller.token.hex()

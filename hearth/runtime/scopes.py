@@ -125,7 +125,7 @@ class Scope:
 
     @classmethod
     def rate_limit_principal(
-        cls, aggregate: Aggregate, caller: Principal, params: Params
+        cls, runtime: Runtime, aggregate: Aggregate, caller: Principal, params: Params
     ) -> Principal:
         """Return the caller to rate-limit when the path contains a token."""
         return caller
@@ -283,6 +283,9 @@ class GuildScope(Scope):
     allows_stranded_bots: ClassVar[bool] = False
     """Whether a capped bot may call after the user who added it has left."""
 
+    token_reader_id: int | None = None
+    """The reader whose webhook token made this call. None for the creator's token."""
+
     snapshot: Snapshot
     member: Member | None
     """The caller; None for the operator and the server, who have all permissions."""
@@ -370,6 +373,9 @@ class GuildScope(Scope):
         exc = missing_permissions(needs & ~self.permissions)
         if self.member and is_read_only(self.snapshot, self.member, self.runtime.wall_ms()):
             exc.extra = {"reason": read_only_reason(self.member)}
+        sponsor = self.snapshot.members.get(self.snapshot.sponsor_id(self.caller.user_id) or 0)
+        if sponsor and is_read_only(self.snapshot, sponsor, self.runtime.wall_ms()):
+            exc.extra = {"reason": "bot paused"}
         return exc
 
     def require_mfa(self, needs: int) -> None:

@@ -29,7 +29,6 @@ SETTINGS = {
         },
     ),
     "set_guild_mfa_level": Effects("level"),
-    "update_guild_bots": Effects("capped"),
     "update_guild_widget_settings": Effects("enabled channel_id"),
     "update_channel": Effects(
         "name icon position parent_id type permission_overwrites owner available_tags "

@@ -91,7 +91,6 @@ async def _list_guild_choices(
                 permissions=str(permissions),
                 everyone_permissions=str(snapshot.roles[guild.id].permissions),
                 has_bot=request.application.bot_id in snapshot.members,
-                capped=guild.bots_capped,
                 channels=channels,
             )
         )

@@ -1,6 +1,4 @@
-"""Lists and removes a guild's integrations, and manages the bot permission cap."""
-
-from msgspec.structs import replace
+"""Lists and removes a guild's integrations, and lets managers take them over."""
 
 from hearth.actions.guilds.bot_removal import integration_audit, plan_bot_cleanup
 from hearth.core.errors import MISSING_PERMISSIONS, UNKNOWN_INTEGRATION, USERS_ONLY, ApiError
@@ -13,18 +11,16 @@ from hearth.core.oauth.integrations import (
     COMMANDS_SCOPE,
     GuildBotObject,
     GuildBotsObject,
-    GuildBotsPatch,
     Integration,
     IntegrationObject,
     integration_object,
 )
 from hearth.core.operations import operation
-from hearth.core.patch import FieldChange
 from hearth.core.permissions import P, resolve_permissions
 from hearth.core.users.models import Application
 from hearth.runtime.moderation.offboarding import OffboardingChanges
 from hearth.runtime.runtime import Runtime
-from hearth.runtime.scopes import AuditDraft, GuildScope
+from hearth.runtime.scopes import GuildScope
 
 MAX_LISTED_INTEGRATIONS = 50
 """Discord's limit for the integration list. `list_guild_bots` returns all of them."""
@@ -59,26 +55,31 @@ async def _serialize_bots(
         member = snapshot.members.get(bot_id)
         if member is None and bot_id not in stored:
             continue
-        effective = uncapped = 0
+        added = stored.get(bot_id)
+        is_deferred = added is not None and added.is_cap_deferred
+        effective = withheld = 0
         if member is not None:
-            effective = (
-                0
-                if snapshot.is_stranded(bot_id)
-                else resolve_permissions(snapshot, member, None, now)
-            )
             uncapped = resolve_permissions(snapshot, member, None, now, capped=False)
+            if not snapshot.is_stranded(bot_id):
+                effective = resolve_permissions(snapshot, member, None, now)
+            withheld = uncapped & ~effective
+            if added is not None and is_deferred:
+                sponsor = snapshot.members.get(added.user_id)
+                limit = resolve_permissions(snapshot, sponsor, None, now) if sponsor else 0
+                withheld = uncapped & ~limit
+        sponsor_id = snapshot.sponsor_id(bot_id)
+        has_sponsor_left = sponsor_id is not None and sponsor_id not in snapshot.members
         is_member = member is not None
-        payload = serialize_integration(
-            runtime, application, stored.get(bot_id), is_member=is_member
-        )
+        payload = serialize_integration(runtime, application, added, is_member=is_member)
         bots.append(
             GuildBotObject(
                 integration=payload,
                 role_id=roles.get(bot_id),
                 permissions=str(effective),
-                withheld=str(uncapped & ~effective),
-                stranded=snapshot.is_stranded(bot_id),
+                withheld=str(withheld),
+                stranded=has_sponsor_left or snapshot.is_stranded(bot_id),
                 paused=bool(member and member.holds & Hold.OWNER_EXPELLED),
+                cap_deferred=is_deferred,
             )
         )
     return bots
@@ -122,9 +123,7 @@ async def delete_guild_integration(scope: GuildScope, integration_id: int) -> No
 async def list_guild_bots(scope: GuildScope) -> GuildBotsObject:
     """Return all applications of a guild with the permissions of their bots."""
     applications = await scope.runtime.metadata.list_guild_applications(scope.guild.id)
-    return GuildBotsObject(
-        capped=scope.guild.bots_capped, bots=await _serialize_bots(scope, applications)
-    )
+    return GuildBotsObject(bots=await _serialize_bots(scope, applications))
 
 
 @operation("GET", "/guilds/{guild_id}/bots/{user_id}", extension=True)
@@ -135,25 +134,6 @@ async def get_guild_bot(scope: GuildScope, user_id: int) -> GuildBotObject:
     if not bots:
         raise ApiError(UNKNOWN_INTEGRATION)
     return bots[0]
-
-
-@operation("PATCH", "/guilds/{guild_id}/bots", needs=P.ADMINISTRATOR, commits=True, extension=True)
-async def update_guild_bots(scope: GuildScope, body: GuildBotsPatch) -> None:
-    """Cap each bot at the permissions of the user who added it, or lift the cap.
-
-    Bots cannot call this.
-    """
-    if scope.caller.kind == "bot":
-        raise ApiError(USERS_ONLY)
-    guild = scope.guild
-    if guild.bots_capped != body.capped:
-        change = FieldChange("bots_capped", guild.bots_capped, body.capped)
-        await scope.commit(
-            # Resaving the integrations makes every process recheck which bots have access.
-            save=[replace(guild, bots_capped=body.capped), *scope.snapshot.integrations.values()],
-            audit=[AuditDraft(AuditAction.GUILD_UPDATE, guild.id, [change])],
-            events=[GuildIntegrationsUpdate()],
-        )
 
 
 @operation(
@@ -168,19 +148,21 @@ async def take_over_guild_bot(scope: GuildScope, user_id: int) -> None:
     if scope.caller.kind != "user":
         raise ApiError(USERS_ONLY)
     application = await scope.runtime.metadata.bot_application(user_id)
-    if application is None or user_id not in scope.snapshot.members:
+    bot = scope.snapshot.members.get(user_id)
+    before = scope.snapshot.integrations.get(user_id)
+    if application is None or (bot is None and before is None):
         raise ApiError(UNKNOWN_INTEGRATION)
     after = Integration(
         guild_id=scope.guild.id,
         application_id=application.id,
         bot_id=user_id,
         user_id=scope.caller.user_id,
-        scopes=(COMMANDS_SCOPE, BOT_SCOPE),
+        scopes=(COMMANDS_SCOPE, BOT_SCOPE) if bot else (COMMANDS_SCOPE,),
     )
     resumed = OffboardingChanges()
-    resumed.set_paused([scope.snapshot.members[user_id]], paused=False)
-    if resumed.save or after != scope.snapshot.integrations.get(user_id):
-        payload = serialize_integration(scope.runtime, application, after, is_member=True)
+    resumed.set_paused([bot] if bot else [], paused=False)
+    if resumed.save or after != before:
+        payload = serialize_integration(scope.runtime, application, after, is_member=bool(bot))
         await scope.commit(
             save=[after, *resumed.save],
             audit=[integration_audit(AuditAction.INTEGRATION_UPDATE, application)],

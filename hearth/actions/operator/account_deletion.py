@@ -214,6 +214,8 @@ async def _revoke_paused(runtime: Runtime, user_id: int, *, all_invites: bool) -
         if all_invites or (snapshot and await is_invite_paused(runtime, snapshot, invite)):
             await revoke_invite(runtime, invite)
     for webhook in await runtime.metadata.list_webhooks_by_user(user_id):
+        if not webhook.outlives_creator:
+            continue  # It stays paused, and its other readers' tokens keep working.
         snapshot = (await runtime.load_aggregate(webhook.guild_id, members=[user_id])).snapshot
         if snapshot and await is_webhook_paused(runtime, snapshot, webhook):
             await revoke_webhook(runtime, webhook)

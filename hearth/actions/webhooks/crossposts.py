@@ -15,7 +15,6 @@ from hearth.actions.messages.files.attachments import delete_files
 from hearth.actions.messages.lost import delete_if_lost
 from hearth.actions.messages.render import decode_messages, try_decode_message, try_load_message
 from hearth.actions.webhooks.followed_channels import get_followed_channel
-from hearth.actions.webhooks.scopes import exceeds_bot_cap
 from hearth.core.commits import Entity
 from hearth.core.errors import ApiError
 from hearth.core.messages.announcements import DELETED_TEXT, Crosspost
@@ -146,7 +145,7 @@ async def _write_copy(scope: ChannelScope, row: Crosspost, original: Message | N
 async def _get_active_follower(scope: ChannelScope, webhook_id: int) -> Webhook | None:
     """Return a webhook of this guild if it still follows its channel."""
     runtime, webhook = scope.runtime, scope.snapshot.webhooks.get(webhook_id)
-    if webhook is None or webhook.source_guild_id is None or exceeds_bot_cap(scope, webhook):
+    if webhook is None or webhook.source_guild_id is None:
         return None
     if await is_webhook_paused(runtime, scope.snapshot, webhook):
         return None

@@ -85,9 +85,9 @@ class ExecuteScope(PathTokenScope):
 
     @classmethod
     def rate_limit_principal(
-        cls, aggregate: Aggregate, caller: Principal, params: Params
+        cls, runtime: Runtime, aggregate: Aggregate, caller: Principal, params: Params
     ) -> Principal:
-        return _scope_for_token(params).rate_limit_principal(aggregate, caller, params)
+        return _scope_for_token(params).rate_limit_principal(runtime, aggregate, caller, params)
 
     @classmethod
     def target_channel_id(cls, params: Params) -> int:
@@ -181,7 +181,8 @@ async def post_webhook_message(
     webhook, runtime = scope.webhook, scope.runtime
     name = body.username or webhook.name
     avatar = avatar or webhook.avatar
-    via = WebhookOrigin(webhook.id, webhook.application_id, name, avatar, webhook.user_id or 0)
+    sponsor_id = scope.token_reader_id or webhook.user_id or 0
+    via = WebhookOrigin(webhook.id, webhook.application_id, name, avatar, sponsor_id)
     if scope.channel.type in FORUM_TYPES:
         first = await _create_post(scope, body, via)
         return first if wait else None

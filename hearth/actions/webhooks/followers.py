@@ -111,7 +111,7 @@ async def add_follower(scope: ChannelScope, body: FollowedChannel) -> FollowerOb
     await require_copy_allowed(scope, body.channel_id, "webhook_channel_id")
     for before in webhooks_in_channel(scope.snapshot.webhooks.values(), channel.id):
         if before.source_channel_id == body.channel_id:
-            webhook = replace(before, user_id=scope.caller.user_id)
+            webhook = before.taken_over_by(scope.caller.user_id)
             if webhook != before:
                 await scope.commit(save=[webhook], events=[WebhooksUpdate(channel.id)])
             return FollowerObject(channel_id=str(body.channel_id), webhook_id=str(webhook.id))
@@ -127,10 +127,9 @@ async def add_follower(scope: ChannelScope, body: FollowedChannel) -> FollowerOb
         token_hash=b"",  # No token has this hash.
         sealed_token=b"",
         avatar=icon and icon.hash,
-        user_id=scope.caller.user_id,
         source_guild_id=body.guild_id,
         source_channel_id=body.channel_id,
-    )
+    ).taken_over_by(scope.caller.user_id)
     avatar = (
         [build_avatar_asset(webhook, icon.hash, icon.blob, icon.type)] if icon and icon.hash else []
     )

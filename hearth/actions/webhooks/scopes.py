@@ -1,12 +1,7 @@
 """Webhook scopes, for managers and for callers with a token in the path."""
 
-import hashlib
-import hmac
-from functools import lru_cache
-
 from hearth.core.errors import (
     INVALID_WEBHOOK_TOKEN,
-    MISSING_PERMISSIONS,
     UNKNOWN_CHANNEL,
     UNKNOWN_WEBHOOK,
     ApiError,
@@ -14,9 +9,11 @@ from hearth.core.errors import (
 from hearth.core.guilds.channels import Channel, OverwriteType
 from hearth.core.guilds.models import Snapshot
 from hearth.core.operations import Principal
-from hearth.core.permissions import P, resolve_permissions
+from hearth.core.permissions import P
 from hearth.core.webhooks.models import ThreadQuery, Webhook
+from hearth.core.webhooks.tokens import find_token_reader, is_creator_token
 from hearth.runtime.aggregate import Aggregate
+from hearth.runtime.moderation.paused import has_lost_webhook
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import ChannelScope, Params, PublicScope
 
@@ -43,21 +40,6 @@ def get_webhook_permissions(snapshot: Snapshot, channel: Channel) -> int:
         if overwrite.id == everyone and overwrite.type == OverwriteType.ROLE:
             bits = bits & ~overwrite.deny | overwrite.allow
     return WEBHOOK_PERMISSIONS | bits & P.MENTION_EVERYONE
-
-
-def exceeds_bot_cap(scope: ChannelScope, webhook: Webhook) -> bool:
-    """Return whether a capped bot created a webhook, and could not create it here anymore."""
-    snapshot = scope.snapshot
-    if webhook.user_id not in snapshot.integrations or not snapshot.required_guild.bots_capped:
-        return False
-    bot, now = snapshot.members.get(webhook.user_id), scope.runtime.wall_ms()
-    return not (bot and resolve_permissions(snapshot, bot, scope.channel, now) & P.MANAGE_WEBHOOKS)
-
-
-@lru_cache(1)
-def hash_webhook_token(token: str) -> bytes:
-    """Hash a webhook token. Cached, because every request checks its token twice."""
-    return hashlib.sha256(token.encode(errors="replace")).digest()
 
 
 class WebhookScope(ChannelScope):
@@ -93,8 +75,6 @@ class WebhookScope(ChannelScope):
             if thread is None or thread.channel.parent_id != webhook.channel_id:
                 raise ApiError(UNKNOWN_CHANNEL)
             self.channel = thread.channel
-        if exceeds_bot_cap(self, webhook):
-            raise ApiError(MISSING_PERMISSIONS)
 
 
 class PathTokenScope(PublicScope):
@@ -110,16 +90,22 @@ class WebhookTokenScope(WebhookScope, PathTokenScope):
 
     @classmethod
     def rate_limit_principal(
-        cls, aggregate: Aggregate, caller: Principal, params: Params
+        cls, runtime: Runtime, aggregate: Aggregate, caller: Principal, params: Params
     ) -> Principal:
         # Webhook IDs are public, so invalid tokens must not consume the webhook's rate limit.
         try:
-            return Principal(kind="webhook", user_id=_authenticate_webhook(aggregate, params).id)
+            webhook, reader_id = _authenticate_webhook(runtime, aggregate, params)
         except ApiError:
             return caller
+        assert aggregate.snapshot is not None
+        if has_lost_webhook(aggregate.snapshot, webhook, reader_id, runtime.wall_ms()):
+            return caller
+        return Principal(kind="webhook", user_id=webhook.id)
 
     def authorize(self) -> None:
-        self.act_as(_authenticate_webhook(self.aggregate, self.params), self._thread_id)
+        webhook, reader_id = _authenticate_webhook(self.runtime, self.aggregate, self.params)
+        self.token_reader_id = reader_id
+        self.act_as(webhook, self._thread_id)
 
     async def enter_thread(self, query: ThreadQuery) -> None:
         """Switch to the thread given in the query, if any. It must be in the webhook's channel."""
@@ -138,11 +124,15 @@ def require_webhook(aggregate: Aggregate, params: Params) -> Webhook:
     return webhook
 
 
-def _authenticate_webhook(aggregate: Aggregate, params: Params) -> Webhook:
-    """Return the webhook in the path, after verifying its token."""
+def _authenticate_webhook(
+    runtime: Runtime, aggregate: Aggregate, params: Params
+) -> tuple[Webhook, int | None]:
+    """Return the webhook in the path, and the reader whose token it is. None is the creator."""
     webhook = require_webhook(aggregate, params)
-    if not hmac.compare_digest(
-        webhook.token_hash, hash_webhook_token(str(params["webhook_token"]))
-    ):
+    token = str(params["webhook_token"])
+    if is_creator_token(webhook, token):
+        return webhook, None
+    reader_id = find_token_reader(runtime.settings.key, webhook, token)
+    if reader_id is None:
         raise ApiError(INVALID_WEBHOOK_TOKEN)
-    return webhook
+    return webhook, reader_id

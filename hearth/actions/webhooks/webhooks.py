@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from hearth.actions.messages.files.assets import IMAGE_BODY_BYTES
 from hearth.actions.webhooks.avatars import build_avatar_asset, store_webhook_avatar
 from hearth.actions.webhooks.followed_channels import add_source_fields
-from hearth.actions.webhooks.scopes import WebhookScope, WebhookTokenScope, hash_webhook_token
+from hearth.actions.webhooks.scopes import WebhookScope, WebhookTokenScope
 from hearth.core.commits import Entity
 from hearth.core.encryption import unseal
 from hearth.core.errors import (
@@ -45,14 +45,12 @@ from hearth.core.webhooks.models import (
     webhook_object,
     webhooks_in_channel,
 )
+from hearth.core.webhooks.tokens import TOKEN_BYTES, derive_reader_token, hash_webhook_token
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.moderation.paused import is_webhook_paused
 from hearth.runtime.refetch import refetch
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import AuditDraft, ChannelScope, GuildScope
-
-TOKEN_BYTES = 51
-"""Encodes to 68 characters, the length that discord.js requires."""
 
 _MANAGE_PERMISSIONS = P.VIEW_CHANNEL | P.MANAGE_WEBHOOKS
 
@@ -105,10 +103,9 @@ async def add_webhook(
         name=body.name,
         token_hash=b"",
         sealed_token=b"",
-        user_id=scope.caller.user_id or None,
         application_id=application_id,
     )
-    webhook = _with_new_token(runtime, blank)
+    webhook = _with_new_token(runtime, blank.taken_over_by(scope.caller.user_id))
     images = [await store_webhook_avatar(runtime, webhook, body.avatar)] if body.avatar else []
     if images:
         webhook = replace(webhook, avatar=images[0].hash)
@@ -181,16 +178,17 @@ def move_webhook(scope: GuildScope, webhook: Webhook, channel_id: int) -> Webhoo
     retry=refetch(Webhook, get_webhook),
 )
 async def replace_webhook_token(scope: WebhookScope) -> WebhookObject:
-    """Rotate a webhook's token. The old URL stops working immediately.
+    """Rotate a webhook's tokens. Everyone's old URLs stop working immediately.
 
-    If the webhook is paused, the caller takes it over, which resumes it.
+    If its creator has lost access, the caller takes it over.
     """
     if not scope.webhook.token_hash:
         raise ApiError(WEBHOOK_WITHOUT_TOKEN)
-    after = _with_new_token(scope.runtime, scope.webhook)
+    after = replace(_with_new_token(scope.runtime, scope.webhook), outlives_creator=False)
     if await is_webhook_paused(scope.runtime, scope.snapshot, after):
-        former_id, user_id = after.former_user_id or after.user_id, scope.caller.user_id or None
-        after = replace(after, user_id=user_id, former_user_id=former_id, application_id=None)
+        former_id = after.former_user_id or after.user_id
+        after = replace(after, former_user_id=former_id, application_id=None)
+        after = after.taken_over_by(scope.caller.user_id)
     await scope.commit(
         save=[after],
         audit=[
@@ -212,7 +210,7 @@ async def delete_webhook(scope: WebhookScope) -> None:
 @operation("GET", "/webhooks/{webhook_id}/{webhook_token}")
 async def get_webhook_by_token(scope: WebhookTokenScope) -> WebhookObject:
     """Get a webhook by its token."""
-    return serialize_with_token(scope.runtime, scope.webhook)
+    return _serialize_for_token(scope, scope.webhook)
 
 
 @operation(
@@ -226,7 +224,7 @@ async def update_webhook_by_token(
     scope: WebhookTokenScope, body: WebhookProfilePatch
 ) -> WebhookObject:
     """Update a webhook's name or avatar by its token."""
-    return serialize_with_token(scope.runtime, await _update(scope, scope.webhook, body))
+    return _serialize_for_token(scope, await _update(scope, scope.webhook, body))
 
 
 @operation("DELETE", "/webhooks/{webhook_id}/{webhook_token}", commits=True)
@@ -339,23 +337,44 @@ def _with_new_token(runtime: Runtime, webhook: Webhook) -> Webhook:
     return replace(webhook, token_hash=hash_webhook_token(token), sealed_token=sealed)
 
 
-def serialize_with_token(runtime: Runtime, webhook: Webhook) -> WebhookObject:
-    """Serialize a webhook with its token and URL. Both are omitted if the server key changed."""
+def serialize_with_token(
+    runtime: Runtime, webhook: Webhook, reader_id: int | None = None
+) -> WebhookObject:
+    """Serialize a webhook with a reader's token and URL, or else with the creator's.
+
+    The creator's are omitted if the server key changed.
+    """
     result = webhook_object(webhook)
-    token = unseal(runtime.settings.key, _key_purpose(webhook), webhook.sealed_token)
-    if token is not None:
+    if reader_id is not None:
+        result.token = derive_reader_token(runtime.settings.key, webhook, reader_id)
+    elif token := unseal(runtime.settings.key, _key_purpose(webhook), webhook.sealed_token):
         result.token = token.decode()
+    if result.token:
         result.url = f"{runtime.settings.origin}/api/webhooks/{webhook.id}/{result.token}"
     return result
+
+
+def _serialize_for_token(scope: WebhookTokenScope, webhook: Webhook) -> WebhookObject:
+    """Serialize a webhook with the token of the call, which must not reveal anyone else's."""
+    return serialize_with_token(scope.runtime, webhook, scope.token_reader_id)
+
+
+def _serialize_for_member(scope: GuildScope, webhook: Webhook) -> WebhookObject:
+    """Serialize a webhook with the caller's own token.
+
+    An application's webhook posts on its behalf, so only that application's bot gets a token.
+    """
+    caller_id = scope.caller.user_id
+    if not webhook.token_hash or webhook.application_id not in (None, caller_id):
+        return webhook_object(webhook)
+    is_own = caller_id in (webhook.user_id, webhook.application_id)
+    return serialize_with_token(scope.runtime, webhook, None if is_own else caller_id)
 
 
 async def _serialize_webhooks(
     scope: GuildScope, webhooks: Sequence[Webhook]
 ) -> list[WebhookObject]:
-    """Serialize webhooks for a manager.
-
-    An application's webhook posts on its behalf, so only that application's bot gets the token.
-    """
+    """Serialize webhooks for a manager."""
     if not webhooks:
         return []
     runtime = scope.runtime
@@ -363,8 +382,7 @@ async def _serialize_webhooks(
     uses = await runtime.webhooks.last_uses(scope.guild.id, [webhook.id for webhook in webhooks])
     results: list[WebhookObject] = []
     for webhook in webhooks:
-        hide_token = webhook.application_id not in (None, scope.caller.user_id)
-        result = webhook_object(webhook) if hide_token else serialize_with_token(runtime, webhook)
+        result = _serialize_for_member(scope, webhook)
         if webhook.user_id:
             result.user = user_object(runtime.user(webhook.user_id))
         result.last_used_at = timestamp(uses[webhook.id]) if webhook.id in uses else None

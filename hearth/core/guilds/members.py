@@ -90,6 +90,8 @@ class Departure(Struct, frozen=True, gc=False, kw_only=True):
     mute: bool = False
     deaf: bool = False
     timeout_until_ms: int | None = None
+    demoted: bool = False
+    """Whether the user ever lost a management permission. They may never have left."""
 
 
 class PartialMemberObject(Struct, gc=False, kw_only=True):

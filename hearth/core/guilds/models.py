@@ -77,8 +77,8 @@ class Guild(Struct, frozen=True, gc=False, kw_only=True):
     widget_channel_id: int | None = None
     widget_code: str | None = None
     """The invite that the widget shows."""
-    bots_capped: bool = False
-    """Whether a bot never has more permissions than the user who added it."""
+    bots_capped: bool = True
+    """A former setting, which stored formats keep. See `Snapshot.sponsor_id`."""
     home_header: str | None = None
     vanity_code: str | None = None
     invites_disabled_until_ms: int | None = None
@@ -230,11 +230,15 @@ class Snapshot(Struct, kw_only=True):
         added = {t.channel.id: t for t in threads if t.channel.parent_id in self.channels}
         return replace(self, archived=added | self.archived)
 
+    def sponsor_id(self, bot_id: int) -> int | None:
+        """Return the user whose permissions limit a bot. The operator's bots have none."""
+        added = self.integrations.get(bot_id)
+        return None if added is None or added.is_cap_deferred else added.user_id
+
     def sponsors(self) -> dict[int, int]:
-        """Map each capped bot's ID to its sponsor, the user whose permissions limit it."""
-        if self.guild is None or not self.guild.bots_capped:
-            return {}
-        return {bot_id: integration.user_id for bot_id, integration in self.integrations.items()}
+        """Map each capped bot's ID to its sponsor."""
+        capped = (added for added in self.integrations.values() if not added.is_cap_deferred)
+        return {added.bot_id: added.user_id for added in capped}
 
     def has_independent_sponsor(self, bot_id: int, owner_id: int) -> bool:
         """Return whether someone other than its owner added a bot or took it over."""
@@ -246,10 +250,8 @@ class Snapshot(Struct, kw_only=True):
         member = self.members.get(bot_id)
         if member is not None and member.holds & Hold.OWNER_EXPELLED:
             return True
-        added = self.integrations.get(bot_id)
-        if added is None or not self.required_guild.bots_capped:
-            return False
-        return member is not None and added.user_id not in self.members
+        sponsor_id = self.sponsor_id(bot_id)
+        return member is not None and sponsor_id is not None and sponsor_id not in self.members
 
     def can_access(self, user_id: int) -> bool:
         """Return whether a user is a member, and not a stranded bot."""

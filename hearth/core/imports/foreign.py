@@ -209,7 +209,6 @@ class ForeignGuild(Struct, kw_only=True, omit_defaults=True):
     mfa_level: int = 0
     premium_progress_bar_enabled: bool = False
     widget_enabled: bool = False
-    bots_capped: bool = False
     raid_protection: bool = True
     raid_limit: int | None = None
     default_message_notifications: int = 1

@@ -139,7 +139,6 @@ def convert_guild(foreign: ForeignGuild, owner_id: int, losses: LossTracker) -> 
         features=tuple(features),
         nsfw_level=clamp(foreign.nsfw_level, 0, 3),
         auto_role=convert_auto_role(foreign),
-        bots_capped=foreign.bots_capped,
         raid_protection=foreign.raid_protection,
         raid_limit=clamp(foreign.raid_limit or 0, 0, 10_000) or None,
         # A DM greeting arrives without its sender, or a file could send DMs in anybody's name.

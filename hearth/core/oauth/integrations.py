@@ -25,6 +25,8 @@ class Integration(Struct, frozen=True, gc=False, kw_only=True):
     bot_id: int
     user_id: int
     scopes: tuple[str, ...] = ()
+    is_cap_deferred: bool = False
+    """Set by the upgrade that capped all bots, until `user_id` is demoted or leaves."""
 
 
 class InstallRequest(Struct, kw_only=True):
@@ -104,16 +106,11 @@ class GuildBotObject(Struct, gc=False, kw_only=True):
     stranded: bool
     paused: bool = False
     """Whether the bot is stranded because its owner was kicked or banned."""
+    cap_deferred: bool = False
+    """Whether the bot, which was added before version 0.3.0, still has what is `withheld`."""
 
 
 class GuildBotsObject(Struct, gc=False, kw_only=True):
-    """A guild's integrations, and whether bots are capped at their sponsors' permissions."""
+    """A guild's integrations."""
 
-    capped: bool
     bots: list[GuildBotObject]
-
-
-class GuildBotsPatch(Struct, kw_only=True):
-    """Body of update_guild_bots."""
-
-    capped: bool

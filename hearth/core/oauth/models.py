@@ -178,7 +178,6 @@ class GuildChoice(Struct, gc=False, kw_only=True):
     permissions: str
     everyone_permissions: str
     has_bot: bool
-    capped: bool
     channels: list[ChannelChoice]
 
 

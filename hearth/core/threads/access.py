@@ -56,7 +56,7 @@ def visible_threads(snapshot: Snapshot, member: Member, threads: Iterable[Thread
     visible: list[Thread] = []
     # Threads of one channel differ only in whether they are private, and whether the member is in.
     access_cache: dict[tuple[int | None, bool], bool] = {}
-    capped = member.user_id in snapshot.sponsors()
+    capped = snapshot.sponsor_id(member.user_id) is not None
     for thread in threads:
         channel = thread.channel
         key = channel.parent_id, channel.type == _PRIVATE and member.user_id not in thread.members

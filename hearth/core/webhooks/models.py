@@ -4,6 +4,7 @@ from collections.abc import Iterable
 from typing import Annotated, Literal
 
 from msgspec import UNSET, Meta, Struct, UnsetType
+from msgspec.structs import replace
 
 from hearth.core.guilds.display_names import name_limits
 from hearth.core.messages.models import FieldsWithPoll, MessageCreateForm
@@ -21,10 +22,10 @@ MAX_NAME_LENGTH = 80
 class Webhook(Struct, frozen=True, gc=False, kw_only=True):
     """A secret URL that posts to a channel, created by `user_id`.
 
-    `token_hash` is the token's SHA-256, used for authentication. `sealed_token` is the token
-    encrypted with the server key, because the API must return it. A follower webhook has a source
-    instead of a token, and posts what that announcement channel publishes. A feed's webhook has
-    neither.
+    `token_hash` is the SHA-256 of the creator's token. `sealed_token` is that token encrypted with
+    the server key, because the API must return it. Other readers get their own (`tokens.py`). A
+    follower webhook has a source instead of a token, and posts what that announcement channel
+    publishes. A feed's webhook has neither.
     """
 
     id: int
@@ -44,6 +45,15 @@ class Webhook(Struct, frozen=True, gc=False, kw_only=True):
     """The role that a feed mentions."""
     tag_id: int | None = None
     """The tag of a feed's forum posts."""
+    outlives_creator: bool = False
+    """Set for the operator's webhooks and for those from before version 0.3.0.
+
+    They need no creator who can manage them, but a sanction or a later demotion pauses them.
+    """
+
+    def taken_over_by(self, user_id: int) -> "Webhook":
+        """Return the webhook, dependent on this user's access. The operator's ID is 0."""
+        return replace(self, user_id=user_id or None, outlives_creator=not user_id)
 
     @property
     def is_feed(self) -> bool:
@@ -94,7 +104,7 @@ class WebhookObject(Struct, gc=False, kw_only=True):
     url: str | UnsetType = UNSET
     last_used_at: str | UnsetType | None = UNSET
     paused: bool | UnsetType = UNSET
-    """True while the creator is sanctioned. Discord lacks this field."""
+    """True while the creator's token, feed or follow doesn't work. Discord lacks this field."""
     source_guild: SourceGuildObject | UnsetType = UNSET
     source_channel: SourceChannelObject | UnsetType = UNSET
     feed: bool | UnsetType = UNSET

@@ -21,6 +21,8 @@ class DmPrivacyCache:
         self._metadata, self._cached = metadata, cached
         self._unrestricted = BoundedDict[int, None](MAX_ENTRIES)
         self._reads = FreshReads()
+        self.shared_guild_ids = BoundedDict[tuple[int, int], int](MAX_ENTRIES)
+        """For two users, a guild that they shared when last checked. They may have left it."""
 
     async def restricted_guilds(self, user_id: int) -> set[int] | None:
         """Return the guilds from which a user takes no DMs, or None if they restrict nothing."""

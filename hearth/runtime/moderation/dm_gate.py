@@ -8,6 +8,7 @@ from hearth.core.guilds.channels import ChannelType
 from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.dms.access import DmContext, is_dm_allowed
 from hearth.core.permissions import P, resolve_permissions
+from hearth.core.ports.errors import DatabaseUnavailableError
 from hearth.core.users.events import FriendPresence
 from hearth.core.users.models import User
 from hearth.core.users.relationships import RelationshipType
@@ -39,13 +40,17 @@ async def dm_error(scope: GuildScope, user_id: int, operation_name: str) -> ApiE
     unpins = operation_name in _UNPINS
     if not unpins and (other.is_deleted or await _blocks(runtime, user_id, other_id)):
         return await dm_denied_error(runtime, user, other)
+    is_in_call = operation_name == "request_call_state" and user_id in snapshot.voice_states
+    # This comes before the other user's block, which the different error would reveal.
+    if not unpins and not is_in_call and await _are_strangers(runtime, user, other):
+        return await dm_denied_error(runtime, user, other)
     is_reaction = operation_name == "add_my_message_reaction"
     refusal = REACTION_BLOCKED if is_reaction else CANNOT_MESSAGE_USER
     if await _blocks(runtime, other_id, user_id) or (
         user.bot and await _shares_block(runtime, user_id, other_id)
     ):
         return ApiError(refusal)
-    if operation_name == "request_call_state" and user_id in snapshot.voice_states:
+    if is_in_call:
         return None  # Only a block ends a call, so its participants can still mute themselves.
     if scope.token_in_path or (operation_name in _FOLLOW_UPS and not _has_only_greetings(snapshot)):
         if await _is_restricted(runtime, user, other):
@@ -108,11 +113,38 @@ async def can_send_dm(
     blocked = not friend and await runtime.relationships.is_blocked(sender.id, recipient.id)
     if dm and not blocked:
         dm = not await _is_restricted(runtime, sender, recipient)
+        dm = dm and not await _are_strangers(runtime, sender, recipient)
     guild = False
     if not blocked and (sender.bot or not (dm or friend)):
         guild = await _has_shared_guild(runtime, sender, recipient)
     context = DmContext(guild=guild, dm=dm, friend=friend, blocked=blocked)
     return is_dm_allowed(sender, recipient, context)
+
+
+async def _are_strangers(runtime: Runtime, user: User, other: User) -> bool:
+    """Return whether two people are no friends and share no guild. Their DM is then read-only."""
+    if user.bot or other.bot:
+        return False
+    if await runtime.relationships.get_type(other.id, user.id) == RelationshipType.FRIEND:
+        return False
+    pair = min(user.id, other.id), max(user.id, other.id)
+    known = runtime.dm_privacy.shared_guild_ids
+    # Most DMs need no query, because the guild that the two shared last time is in memory.
+    aggregate = runtime.aggregates.get(known.get(pair, 0))
+    snapshot = aggregate and aggregate.snapshot
+    if snapshot and user.id in snapshot.members and other.id in snapshot.members:
+        return False
+    try:
+        shared = await runtime.metadata.shared_guilds(user.id, other.id, runtime.wall_ms())
+    except DatabaseUnavailableError:
+        if snapshot or pair not in known:
+            raise
+        return False  # A conversation outlasts an outage, during which nobody can leave.
+    if shared:
+        known[pair] = min(shared)
+    else:
+        known.pop(pair, None)
+    return not shared
 
 
 async def _is_restricted(runtime: Runtime, sender: User, recipient: User) -> bool:
@@ -177,6 +209,8 @@ async def dm_denied_error(runtime: Runtime, sender: User, recipient: User) -> Ap
     if await _blocks(runtime, sender.id, recipient.id):
         return ApiError(CANNOT_MESSAGE_USER, {"reason": "blocked by you"})
     guilds = await runtime.metadata.shared_guilds(sender.id, recipient.id, runtime.wall_ms())
+    if not guilds and not sender.bot:
+        return ApiError(CANNOT_MESSAGE_USER, {"reason": "no shared community"})
     if guilds and not await is_unsanctioned_in(runtime, sender.id, guilds):
         return ApiError(CANNOT_MESSAGE_USER, {"reason": "read-only member"})
     return ApiError(CANNOT_MESSAGE_USER)

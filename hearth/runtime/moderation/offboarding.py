@@ -1,4 +1,4 @@
-"""Adds side effects to every commit that ends a membership or bans a user.
+"""Adds side effects to every commit that ends a membership, or bans or demotes a user.
 
 `GuildScope.commit` calls this, so it covers leaves, kicks, bans, prunes and undos alike.
 """
@@ -13,11 +13,15 @@ from hearth.core.events.base import Event
 from hearth.core.guilds.audit_log import AuditAction, AuditEntry
 from hearth.core.guilds.bans import Ban
 from hearth.core.guilds.channels import Channel
+from hearth.core.guilds.demotions import find_demoted, preview_roles, weakens_roles
 from hearth.core.guilds.events import ChannelUpdate, GuildMemberUpdate, GuildUpdate
 from hearth.core.guilds.member_overwrites import without_access
 from hearth.core.guilds.members import Departure, Hold, Member
-from hearth.core.guilds.models import Snapshot
+from hearth.core.guilds.models import Guild, Snapshot
+from hearth.core.guilds.roles import Role
 from hearth.core.oauth.events import GuildIntegrationsUpdate
+from hearth.core.oauth.integrations import BOT_SCOPE, COMMANDS_SCOPE, Integration
+from hearth.core.users.models import Application
 from hearth.runtime.moderation.retention import cancel_waiting_rules
 from hearth.runtime.runtime import Runtime
 
@@ -45,17 +49,18 @@ async def offboard(
     save: Sequence[Entity],
     delete: Sequence[Entity],
 ) -> OffboardingChanges:
-    """Revoke departing users' personal access, record their sanctions, and pause their bots."""
+    """Revoke departing users' personal access, record sanctions and demotions, and limit bots."""
     result = OffboardingChanges()
     leaving = {entity.user_id: entity for entity in delete if isinstance(entity, Member)}
     banned = {entity.user_id for entity in save if isinstance(entity, Ban)}
     removed = banned | leaving.keys()
-    if not removed:
+    demoted = await _find_demoted(runtime, before, save, delete)
+    if not removed and not demoted:
         return result
     guild_id = before.required_guild.id
     kicked = {e.target_id or 0 for e in entries if e.action_type == AuditAction.MEMBER_KICK}
     expelled = banned | kicked
-    if canceled := await cancel_waiting_rules(runtime, guild_id, expelled):
+    if canceled := await cancel_waiting_rules(runtime, guild_id, expelled | demoted):
         result.store_only += canceled
         result.events.append(GuildUpdate())
 
@@ -66,10 +71,11 @@ async def offboard(
             result.save.append(channel)
             result.events.append(ChannelUpdate(channel))
 
+    affected = removed | demoted
     earlier = {
-        row.user_id: row for row in await runtime.metadata.list_departures(guild_id, removed)
+        row.user_id: row for row in await runtime.metadata.list_departures(guild_id, affected)
     }
-    for user_id in removed:
+    for user_id in affected:
         row = earlier.get(user_id) or Departure(guild_id=guild_id, user_id=user_id)
         if member := leaving.get(user_id):
             row = replace(
@@ -80,16 +86,48 @@ async def offboard(
                 deaf=member.deaf,
                 timeout_until_ms=member.communication_disabled_until_ms,
             )
-        result.store_only.append(replace(row, expelled=row.expelled or user_id in expelled))
+        row = replace(row, expelled=row.expelled or user_id in expelled)
+        result.store_only.append(replace(row, demoted=row.demoted or user_id in demoted))
 
-    bots = [
-        bot
-        for owner_id, bot in await _owned_bots(runtime, before, save, expelled)
-        if bot.user_id not in removed
-        and (owner_id in banned or not before.has_independent_sponsor(bot.user_id, owner_id))
-    ]
-    result.set_paused(bots, paused=True)
+    sponsors = {
+        added.bot_id: replace(added, is_cap_deferred=False)
+        for added in before.integrations.values()
+        if added.is_cap_deferred and added.user_id in affected
+    }
+    for application, bot in await _owned_bots(runtime, before, save, expelled | demoted):
+        if bot.user_id in removed:
+            continue
+        if application.owner_id in expelled:
+            result.set_paused([bot], paused=True)
+        else:
+            # The owner has the token, so they would keep their access whoever added the bot.
+            sponsors[bot.user_id] = Integration(
+                guild_id=guild_id,
+                application_id=application.id,
+                bot_id=bot.user_id,
+                user_id=application.owner_id,
+                scopes=(COMMANDS_SCOPE, BOT_SCOPE),
+            )
+    for bot_id, added in sponsors.items():
+        if bot_id not in removed and added != before.integrations.get(bot_id):
+            result.save.append(added)
+            result.events.append(GuildIntegrationsUpdate())
     return result
+
+
+async def _find_demoted(
+    runtime: Runtime, before: Snapshot, save: Sequence[Entity], delete: Sequence[Entity]
+) -> set[int]:
+    """Return the users whom a commit demotes. Of a role's members, only those that matter."""
+    if not any(isinstance(entity, Member | Role | Guild) for entity in (*save, *delete)):
+        return set()
+    changed: dict[int, Member | None] = {m.user_id: m for m in save if isinstance(m, Member)}
+    changed |= {m.user_id: None for m in delete if isinstance(m, Member)}
+    after = preview_roles(before, save, delete)
+    user_ids = set(changed)
+    if weakens_roles(before, after):
+        user_ids |= await runtime.metadata.list_creator_ids(before.required_guild.id)
+    return find_demoted(before, after, changed, user_ids)
 
 
 async def pardon(
@@ -107,14 +145,14 @@ async def pardon(
 
 async def _owned_bots(
     runtime: Runtime, before: Snapshot, save: Sequence[Entity], owner_ids: Set[int]
-) -> list[tuple[int, Member]]:
-    """Return the bot members that these users own, as of the commit, with their owners."""
+) -> list[tuple[Application, Member]]:
+    """Return the bot members that these users own, as of the commit, with their applications."""
     if not owner_ids:
         return []
     guild = before.required_guild
     saved = {entity.user_id: entity for entity in save if isinstance(entity, Member)}
     return [
-        (app.owner_id, saved.get(app.bot_id, bot))
+        (app, saved.get(app.bot_id, bot))
         for app in await runtime.metadata.list_guild_applications(guild.id)
         if app.owner_id in owner_ids
         and app.bot_id != guild.owner_id

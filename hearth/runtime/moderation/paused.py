@@ -1,11 +1,11 @@
-"""Pauses the invites, webhooks, templates and applications of sanctioned users.
+"""Pauses the invites, webhooks, templates and applications of sanctioned or demoted users.
 
 The state is computed at each use, so lifting or undoing a sanction needs no cleanup.
 """
 
 from hearth.core.community.archive.rules import public_channel
 from hearth.core.guilds.invites import Invite
-from hearth.core.guilds.members import Hold
+from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Snapshot
 from hearth.core.permissions import P, is_read_only, resolve_permissions
 from hearth.core.users.models import Application
@@ -20,8 +20,8 @@ async def is_paused(
 ) -> bool:
     """Return whether something that a user created with the permission `needs` is paused.
 
-    After a kick or ban, it resumes once its creator is back and has that permission again.
-    Leaving in good standing pauses nothing.
+    After a demotion, kick or ban, it resumes once its creator has that permission again. Whoever
+    leaves in good standing keeps what a member without roles could create.
     """
     if not creator_id:
         return False
@@ -29,18 +29,22 @@ async def is_paused(
         runtime, snapshot, creator_id
     ):
         return True
-    if member := snapshot.members.get(creator_id):
-        if member.holds & Hold.OWNER_EXPELLED:
+    member = snapshot.members.get(creator_id)
+    channel = snapshot.channels.get(channel_id)
+    if member is not None:
+        if snapshot.is_stranded(creator_id):
             return True
-        if (
-            resolve_permissions(
-                snapshot, member, snapshot.channels.get(channel_id), runtime.wall_ms()
-            )
-            & needs
-        ):
+        if resolve_permissions(snapshot, member, channel, runtime.wall_ms()) & needs:
             return False
+        if snapshot.sponsor_id(creator_id) is not None:
+            return True  # The demotion of a bot's sponsor isn't recorded for the bot.
     departure = await runtime.sanctions.departure(snapshot.required_guild.id, creator_id)
-    return departure is not None and departure.expelled
+    if departure is None:
+        return False
+    if departure.expelled or member is not None:
+        return departure.expelled or departure.demoted
+    roleless = Member(guild_id=departure.guild_id, user_id=creator_id, joined_at_ms=0)
+    return departure.demoted and not resolve_permissions(snapshot, roleless, channel, 0) & needs
 
 
 async def is_silenced(runtime: Runtime, snapshot: Snapshot, user_id: int) -> bool:
@@ -64,13 +68,29 @@ async def is_invite_paused(runtime: Runtime, snapshot: Snapshot, invite: Invite)
     return await is_paused(runtime, snapshot, invite.inviter_id, needs, invite.channel_id)
 
 
-async def is_webhook_paused(runtime: Runtime, snapshot: Snapshot, webhook: Webhook) -> bool:
-    """Return whether a webhook cannot post because of a sanction."""
+def has_lost_webhook(
+    snapshot: Snapshot, webhook: Webhook, reader_id: int | None, wall_ms: int
+) -> bool:
+    """Return whether a reader, or else the creator, can no longer manage a webhook."""
+    if reader_id == 0 or (reader_id is None and webhook.outlives_creator):
+        return False  # The operator needs no permission.
+    member = snapshot.members.get(reader_id or webhook.user_id or 0)
+    if member is None:
+        return True
+    channel = snapshot.channels.get(webhook.channel_id)
+    return not resolve_permissions(snapshot, member, channel, wall_ms) & P.MANAGE_WEBHOOKS
+
+
+async def is_webhook_paused(
+    runtime: Runtime, snapshot: Snapshot, webhook: Webhook, reader_id: int | None = None
+) -> bool:
+    """Return whether a webhook cannot post with a reader's token, or else for its creator."""
+    if has_lost_webhook(snapshot, webhook, reader_id, runtime.wall_ms()):
+        return True
     if webhook.application_id and await runtime.sanctions.is_suspended(webhook.application_id):
         return True
-    return await is_paused(
-        runtime, snapshot, webhook.user_id, P.MANAGE_WEBHOOKS, webhook.channel_id
-    )
+    user_id = webhook.user_id if reader_id is None else reader_id
+    return await is_paused(runtime, snapshot, user_id, P.MANAGE_WEBHOOKS, webhook.channel_id)
 
 
 async def is_application_paused(runtime: Runtime, snapshot: Snapshot, app: Application) -> bool:

@@ -34,7 +34,7 @@ async def _shares_sanction(runtime: Runtime, snapshot: Snapshot, bot: Member) ->
     integration = snapshot.integrations.get(bot.user_id)
     if integration is not None and not await is_silenced(runtime, snapshot, integration.user_id):
         return False
-    if integration is not None and snapshot.required_guild.bots_capped:
+    if snapshot.sponsor_id(bot.user_id) is not None:
         return True
     application = await runtime.applications.find(bot.user_id)
     return application is not None and await is_silenced(runtime, snapshot, application.owner_id)

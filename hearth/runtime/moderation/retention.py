@@ -62,7 +62,7 @@ async def cancel_waiting_rules(
                 target_id=rule.channel_id or guild_id,
                 channel_id=rule.channel_id,
                 changes=encode([item.to_json() for item in diff_limits(rule.limits, after.limits)]),
-                reason="The rule's author was removed or disabled before it started.",
+                reason="The rule's author was demoted, removed or disabled before it started.",
             )
             rows += [after, entry]
     return rows

@@ -74,7 +74,8 @@ async def enforce_sanctions(scope: GuildScope, operation: Operation, body: Any =
     """Raise `ApiError` if a sanction keeps the caller from this operation."""
     runtime, snapshot, caller, name = scope.runtime, scope.snapshot, scope.caller, operation.name
     if caller.kind == "webhook":
-        if await is_webhook_paused(runtime, snapshot, snapshot.webhooks[caller.user_id]):
+        webhook = snapshot.webhooks[caller.user_id]
+        if await is_webhook_paused(runtime, snapshot, webhook, scope.token_reader_id):
             raise ApiError(MISSING_PERMISSIONS, {"reason": WEBHOOK_PAUSED_REASON})
         return
     # Interaction tokens are signed, so disabling an account cannot revoke them.

@@ -20,7 +20,6 @@ from hearth.core.permissions import P
 from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.scopes import GuildScope
 from tests.support.actions.guards import (
-    CAP_BOTS,
     HIDE_CHANNEL,
     KICK,
     MAKE_ADMIN,
@@ -285,14 +284,12 @@ async def test_a_higher_rank_is_out_of_reach(scene: Scene, case: Case) -> None:
         "MISSING_ACCESS",
         Request("create_interaction", CLICK, by="member"),
         SPONSOR,
-        CAP_BOTS,
         HIDE_CHANNEL,
     ),
     rejects(
         "INVALID_WEBHOOK_TOKEN",
         Request("get_original_webhook_message", **BY_INTERACTION),
         SPONSOR,
-        CAP_BOTS,
         HIDE_CHANNEL,
     ),
     rejects("UNKNOWN_MESSAGE", Request("get_webhook_message", **BY_INTERACTION)),

@@ -14,6 +14,7 @@ from hearth.core.errors import UNKNOWN_CHANNEL, UNKNOWN_INVITE
 from hearth.core.guilds.channels import Channel
 from hearth.core.imports.foreign import ForeignBan, ForeignUser
 from hearth.core.operations import ANONYMOUS, Principal
+from tests.support.actions.accounts import operate
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, AppHarness
 from tests.support.actions.imported_guild import (
     EVE,
@@ -212,6 +213,23 @@ async def test_a_visitor_gets_a_personal_link(old: ImportedGuild, discord: FakeD
     app.take_events()
     await app.expect_error(UNKNOWN_INVITE, "greet_imported_author", NOBODY, code=code)
     assert (await old.listed())["invitation"]["url"] is None
+
+
+@pytest.mark.parametrize("loss", ["demotion", "leave", "suspension"])
+async def test_a_personal_link_ends_with_its_administrator(old: ImportedGuild, loss: str) -> None:
+    app = old.app
+    await invitation(old, "create")
+    role = await app.call("create_guild_role", ANN, {"permissions": 8}, guild_id=GUILD)
+    at: dict[str, Any] = {"guild_id": GUILD, "user_id": CAT, "role_id": int(role["id"])}
+    await app.call("add_guild_member_role", ANN, None, **at)
+    secret = (await old.steer("link", by=CAT))["url"].partition("#as=")[2]
+    if loss == "demotion":
+        await app.call("delete_guild_member_role", ANN, None, **at)
+    elif loss == "leave":
+        await app.call("leave_guild", CAT, guild_id=GUILD)
+    else:
+        await operate(app, "suspend_user", {"user": "cat"})
+    assert await form_error_code(old.claim(BOB, "link", secret=secret)) == "LINK_EXPIRED"
 
 
 @single_process

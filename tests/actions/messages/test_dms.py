@@ -156,11 +156,50 @@ async def test_strangers_cannot_open_a_dm(app: AppHarness):
     assert await app.call("list_private_channels", DAN) == []
 
 
-async def test_an_existing_dm_works_without_a_shared_guild(app: AppHarness):
+@pytest.mark.parametrize("how", ["delete_guild_member", "ban_user_from_guild", "leave_guild"])
+async def test_a_dm_is_read_only_without_a_shared_guild(app: AppHarness, how: str):
+    channel = await dm(app, CAT, BOB)
+    sent = {who: int((await say(app, who, channel))["id"]) for who in (BOB, CAT, BOB, CAT)}
+    await app.call("create_pin", BOB, channel_id=channel, message_id=sent[BOB])
+    await app.call(how, BOB if how == "leave_guild" else ANN, guild_id=2000, user_id=BOB)
+    app.take_events()
+    for who, message_id in sent.items():
+        at: dict[str, Any] = {"channel_id": channel, "message_id": message_id}
+        for name, body, more in (
+            ("create_message", {"content": "hi"}, {}),
+            ("update_message", {"content": "edited"}, {}),
+            ("add_my_message_reaction", None, {"emoji_name": "👍"}),
+            ("trigger_typing_indicator", None, {}),
+            ("ring_call", {}, {}),
+        ):
+            error = await app.expect_error(CANNOT_MESSAGE_USER, name, who, body, **at, **more)
+            assert error.body["reason"] == "no shared community"
+        assert await app.call("list_messages", who, channel_id=channel)
+    both = {"recipients": [str(ANN), str(BOB)]}
+    await expect_error(app, CANNOT_MESSAGE_USER, "create_dm", CAT, both)
+    await app.call("delete_pin", CAT, channel_id=channel, message_id=sent[BOB])
+    await app.call("delete_message", BOB, channel_id=channel, message_id=sent[BOB])
+
+
+async def test_friends_need_no_shared_guild(app: AppHarness):
     channel = await dm(app, ANN, BOB)
-    await say(app, ANN, channel)
-    await app.call("delete_guild_member", ANN, guild_id=2000, user_id=BOB)
+    await app.call("create_relationship", ANN, {}, user_id=BOB)
+    await app.call("create_relationship", BOB, {}, user_id=ANN)
+    await app.call("ban_user_from_guild", ANN, guild_id=2000, user_id=BOB)
     assert await say(app, BOB, channel)
+
+
+async def test_a_former_member_cannot_tell_that_they_are_blocked(app: AppHarness):
+    channel = await dm(app, ANN, BOB)
+    await say(app, BOB, channel)
+    await app.call("ban_user_from_guild", ANN, guild_id=2000, user_id=BOB)
+    await app.call("create_relationship", ANN, {"type": 2}, user_id=BOB)
+    app.take_events()
+    body = {"content": "hi"}
+    error = await app.expect_error(
+        CANNOT_MESSAGE_USER, "create_message", BOB, body, channel_id=channel
+    )
+    assert error.body["reason"] == "no shared community"
 
 
 async def test_a_new_message_reopens_a_closed_dm(app: AppHarness):

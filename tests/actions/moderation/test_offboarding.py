@@ -89,15 +89,15 @@ async def test_a_sanction_pauses_everything_until_it_is_undone(
     assert await working() == EVERYTHING
     assert not app.leader.tokens.revoked
     await call_in_guild(app, "leave_guild", BOB)
-    assert await working() == EVERYTHING, "leaving in good standing pauses nothing"
+    assert await working() == {"invite", "template"}, "everyone may create these"
 
 
 async def test_leaving_during_a_timeout_resumes_nothing(app: AppHarness, working: Probe) -> None:
     await sanction(app, "timeout")
     await call_in_guild(app, "leave_guild", BOB)
-    assert await working() == {"bot reads"}
+    assert await working() == set()
     app.clock.seconds += 3600
-    assert await working() == EVERYTHING
+    assert await working() == {"invite", "template"}
 
 
 async def test_rejoining_resumes_only_what_the_member_could_create(
@@ -127,13 +127,13 @@ async def test_a_manager_takes_over(app: AppHarness, working: Probe) -> None:
     assert await working() == {"template", "bot reads", "bot writes"}
 
 
-async def test_only_a_ban_stops_a_bot_that_another_manager_added(
+async def test_only_a_kick_or_ban_stops_a_bot_that_another_manager_added(
     app: AppHarness, working: Probe
 ) -> None:
     await call_in_guild(app, "take_over_guild_bot", user_id=APP)
     for kind in ("timeout", "kick", "ban"):
         await sanction(app, kind)
-        assert ("bot writes" in await working()) == (kind != "ban")
+        assert ("bot writes" in await working()) == (kind == "timeout")
 
 
 async def test_suspension_pauses_the_grants_to_the_persons_application(app: AppHarness) -> None:

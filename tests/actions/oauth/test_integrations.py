@@ -207,7 +207,7 @@ async def test_a_role_that_an_earlier_version_kept_gives_nothing(app: AppHarness
 
 
 async def capped_administrator(app: AppHarness) -> None:
-    """Let Cat add a bot that Ann then makes an administrator above Cat, and turn the cap on."""
+    """Let Cat add a bot that Ann then makes an administrator above Cat."""
     await create_application(app)
     await let_mods_manage(app, P.KICK_MEMBERS)
     await add_bot(app, CAT, P.MANAGE_MESSAGES)
@@ -215,7 +215,6 @@ async def capped_administrator(app: AppHarness) -> None:
     assert role is not None
     await app.call("update_guild_role", ANN, {"permissions": 8}, role_id=role.id, **HERE)
     await app.call("bulk_update_guild_roles", ANN, [{"id": role.id, "position": 9}], **HERE)
-    await app.call("update_guild_bots", ANN, {"capped": True}, **HERE)
     app.take_events()
 
 
@@ -338,12 +337,8 @@ async def test_a_stranded_bot_can_only_leave(app: AppHarness) -> None:
     assert APP not in (await app.snapshot()).members
 
 
-async def test_the_cap_outlasts_the_account_and_only_administrators_lift_it(
-    app: AppHarness,
-) -> None:
+async def test_the_cap_outlasts_the_account(app: AppHarness) -> None:
     await capped_administrator(app)
-    lift = {"capped": False}
-    await app.expect_error(MISSING_PERMISSIONS, "update_guild_bots", CAT, lift, **HERE)
     await dispatch_operation(app.entry, OPERATIONS["erase_user"], SYSTEM, {"user_id": CAT})
     stored = await app.leader.metadata.guild(GUILD)
     assert stored is not None
@@ -352,10 +347,6 @@ async def test_the_cap_outlasts_the_account_and_only_administrators_lift_it(
     assert await readable(app) == {TEXT, HIDDEN}
     app.take_events()
     await app.expect_error(USERS_ONLY, "take_over_guild_bot", APP, user_id=APP, **HERE)
-    await app.call("update_guild_bots", ANN, lift, **HERE)
-    app.take_events()
-    assert await readable(app) == {TEXT, HIDDEN}
-    await app.expect_error(USERS_ONLY, "update_guild_bots", APP, {"capped": True}, **HERE)
 
 
 async def test_a_capped_bot_counts_no_private_threads_beyond_the_cap(app: AppHarness) -> None:

@@ -317,3 +317,18 @@ async def test_earlier_kicks_and_bans_pause_what_users_set_up(tmp_path: Path) ->
     assert snapshot is not None
     assert snapshot.members[BOT].holds == Hold.OWNER_EXPELLED
     await store.close()
+
+
+@pytest.mark.parametrize("was_capped", [False, True])
+async def test_earlier_bots_and_webhooks_lose_nothing(tmp_path: Path, was_capped: bool) -> None:
+    old = sqlite3.connect(tmp_path / "old.db")
+    old.executescript((GOLDEN_SCHEMAS / "0085_feeds.sql").read_text("utf-8"))
+    old.execute("UPDATE guilds SET bots_capped = ?", (was_capped,))
+    old.commit()
+    old.close()
+    store = await SqlMetadataStore.open(tmp_path / "old.db")
+    snapshot = await store.guild(GUILD)
+    assert snapshot is not None
+    assert snapshot.integrations[BOT].is_cap_deferred != was_capped
+    assert {webhook.outlives_creator for webhook in snapshot.webhooks.values()} == {True}
+    await store.close()

@@ -56,6 +56,7 @@ secret = ClaimSecret(
     made_at_ms=1 << 41,
     made=2,
     guesses=3,
+    issuer_id=7,
 )
 sweep = AuthorSweep(id=91, author_id=CY, guild_id=GUILD, user_id=ANN)
 objection = Objection(mark="cd34", state=1)

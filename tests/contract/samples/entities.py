@@ -143,7 +143,7 @@ application_emoji = ApplicationEmoji(
 refusal = RequestLogEntry(source="gateway", subject="Identify", reason="No", remedy="Yes", at_ms=3)
 request_log = RequestLog(application_id=application.id, refusals=(refusal,))
 guild = Guild(
-    bots_capped=True,
+    bots_capped=False,
     widget_enabled=True,
     widget_channel_id=CHANNEL,
     widget_code="aB3",
@@ -383,6 +383,7 @@ webhook = Webhook(
     former_user_id=BOB,
     role_id=972,
     tag_id=973,
+    outlives_creator=True,
 )
 feed = Feed(
     id=971,
@@ -509,6 +510,7 @@ departure = Departure(
     mute=True,
     deaf=True,
     timeout_until_ms=1 << 42,
+    demoted=True,
 )
 ban_sweep = BanSweep(guild_id=GUILD, user_id=BOB, oldest=1, newest=1 << 62, action_id=950)
 
@@ -576,7 +578,12 @@ access_token = AccessToken(
 signing_key = SigningKey(id=973, private_key=b"\x0c\xf4")
 OAUTH = [access_token, authorization_code, authorization, signing_key]
 integration = Integration(
-    guild_id=GUILD, application_id=application.id, bot_id=BOT, user_id=ANN, scopes=("bot",)
+    guild_id=GUILD,
+    application_id=application.id,
+    bot_id=BOT,
+    user_id=ANN,
+    scopes=("bot",),
+    is_cap_deferred=True,
 )
 
 device = StoredDevice(

@@ -88,9 +88,7 @@ async def test_a_user_authorizes_limits_and_removes_a_bot(
         await page.screenshot(path=f"{IMAGES}/profile.png")
     await profile.get_by_role("button", name="Limit").click()
 
-    async with page.expect_response(lambda response: response.request.method == "PATCH"):
-        await page.get_by_role("switch", name="Limit bots to the permissions").check()
-    assert (await owner.get(f"/guilds/{guild}/bots")).body["capped"]
+    await page.get_by_text("A bot never has more permissions").wait_for()
     await page.get_by_role("button", name="Command permissions").click()
     await page.get_by_text("This bot has no commands").wait_for()
     await look("bots")

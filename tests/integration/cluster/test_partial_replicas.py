@@ -140,7 +140,7 @@ async def twins(
     await gateway_env.guild(GUILD, OWNER, [*USERS[1:], BOT], entities)
     stored = await gateway_env.directory.load_snapshot(GUILD)
     bot = replace(stored.members[BOT], roles=(ROLE,))
-    await gateway_env.runtime.save([replace(stored.guild, bots_capped=True), bot])
+    await gateway_env.runtime.save([bot])
     twins = Twins(gateway_env)
     for user_id in LOCAL:
         await twins.connect(user_id)

@@ -179,7 +179,6 @@ async def test_a_capped_bot_stops_hearing_what_its_sponsor_loses(guild_env: Guil
     wish = {"name": "staff", "permission_overwrites": allowed}
     hidden = (await ann.post(f"{guild}/channels", wish)).body["id"]
     assert (await bot.event("CHANNEL_CREATE"))["id"] == hidden
-    assert (await ann.patch(f"{guild}/bots", {"capped": True})).status == 204
 
     await ann.delete(f"{guild}/members/{bob.id}/roles/{staff}")
     assert (await bot.event("CHANNEL_DELETE"))["id"] == hidden
@@ -192,10 +191,6 @@ async def test_a_capped_bot_stops_hearing_what_its_sponsor_loses(guild_env: Guil
     await guild_env.say(ann, "secret")
     assert await bot.event("GUILD_DELETE") == {"id": str(guild_env.guild), "unavailable": True}
     assert (await bot.get(f"{guild}/members/{ann.id}")).status == 403
-    await ann.patch(f"{guild}/bots", {"capped": False})
-    assert (await bot.event("GUILD_CREATE"))["id"] == str(guild_env.guild)
-    await ann.patch(f"{guild}/bots", {"capped": True})
-    assert (await bot.event("GUILD_DELETE"))["unavailable"]
     await ann.put(f"{guild}/bots/{bot.id}/sponsor")
     assert (await bot.event("GUILD_CREATE"))["id"] == str(guild_env.guild)
     await ann.delete(f"{guild}/integrations/{bot.id}")

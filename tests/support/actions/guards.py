@@ -235,7 +235,6 @@ DELETE_CHANNEL = Request("delete_channel", by="owner")
 DELETE_GUILD = Request("delete_guild", by="owner")
 DELETE_BOT = Request("delete_application", application_id="{bot}")
 MAKE_ADMIN = change_roles(grant=P.ADMINISTRATOR)
-CAP_BOTS = edit("guild", bots_capped=True)
 CLICK_BUTTON = Request("create_interaction", CLICK)
 
 

@@ -106,14 +106,18 @@ class RandomActions:
                 for i in range(4)
             ]
             added = [
-                Integration(guild_id=guild_id, application_id=bot, bot_id=bot, user_id=bot - 9)
+                Integration(
+                    guild_id=guild_id,
+                    application_id=bot,
+                    bot_id=bot,
+                    user_id=bot - 9,
+                    is_cap_deferred=guild_id != CAPPED,
+                )
                 for bot in BOTS
             ]
             await self.gateway_env.guild(
                 guild_id, 11, entities=[*roles, *channels, *members, *added]
             )
-            owner, cap = Principal(kind="user", user_id=11), {"capped": guild_id == CAPPED}
-            await self.gateway_env.call("update_guild_bots", owner, cap, guild_id=guild_id)
             for oracle in self.oracles:
                 oracle.watch(await oracle.gateway.runtime.load_aggregate(guild_id))
         for channel_id, users in DM_RECIPIENTS.items():

@@ -986,7 +986,6 @@ REST: dict[str, Row] = {
     "list_guild_bots": Row(in_guild(200), P.MANAGE_GUILD),
     "get_guild_bot": Row(in_guild(200, 200), prepare=a_link),
     "take_over_guild_bot": Row(in_guild(204), P.MANAGE_GUILD, prepare=a_link),
-    "update_guild_bots": Row(in_guild(204), P.ADMINISTRATOR, {"capped": False}),
     "list_guild_bans": Row(in_guild(200), P.BAN_MEMBERS, prepare=a_ban),
     "get_guild_ban": Row(in_guild(200), P.BAN_MEMBERS, prepare=a_ban),
     "ban_user_from_guild": Row(in_guild(204, below=50013), P.BAN_MEMBERS, prepare=a_free_member),

@@ -49,9 +49,11 @@ def guild(
 ) -> tuple[Snapshot, Member]:
     """Return a guild and its member. With `capped`, that is a bot whose sponsor has left."""
     member = Member(guild_id=GUILD, user_id=ANN, joined_at_ms=0, roles=(ROLE,), holds=holds)
-    integration = Integration(guild_id=GUILD, application_id=ANN, bot_id=ANN, user_id=GONE)
+    integration = Integration(
+        guild_id=GUILD, application_id=ANN, bot_id=ANN, user_id=GONE, is_cap_deferred=not capped
+    )
     snapshot = Snapshot(
-        guild=Guild(id=GUILD, name="g", owner_id=OWNER, bots_capped=bool(capped)),
+        guild=Guild(id=GUILD, name="g", owner_id=OWNER),
         channels={VOICE.id: VOICE},
         roles={
             id: Role(id=id, guild_id=GUILD, name="", permissions=permissions)

@@ -47,7 +47,7 @@ def is_installed(snapshot: Snapshot, application_id: int) -> bool:
 def is_blocked_by_cap(scope: ChannelScope, application_id: int) -> bool:
     """Return whether the bot permission cap applies and the sponsor cannot access this channel."""
     snapshot = scope.snapshot
-    sponsor_id = snapshot.sponsors().get(application_id)
+    sponsor_id = snapshot.sponsor_id(application_id)
     if sponsor_id is None:
         return False
     installer = snapshot.members.get(sponsor_id)

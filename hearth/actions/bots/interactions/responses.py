@@ -114,7 +114,7 @@ class InteractionTokenScope(ChannelScope, PathTokenScope):
 
     @classmethod
     def rate_limit_principal(
-        cls, aggregate: Aggregate, caller: Principal, params: Params
+        cls, runtime: Runtime, aggregate: Aggregate, caller: Principal, params: Params
     ) -> Principal:
         claims = parse_claims(str(params[cls.token_param]))
         return Principal(kind="webhook", user_id=claims.interaction_id)

@@ -13,6 +13,7 @@ from hearth.core.encryption import keyed_hash, unseal
 from hearth.core.errors import ApiError
 from hearth.core.ids import MAX_ID
 from hearth.core.imports.claims.models import PRESENT, ClaimSecret, ImportedAuthor, ImportOrigin
+from hearth.core.permissions import P, resolve_permissions
 from hearth.runtime.runtime import Runtime
 from hearth.util.typed_input import normalize_code
 
@@ -108,6 +109,7 @@ async def create_link(
     invite_code: str,
     *,
     own_invite: bool = False,
+    issuer_id: int | None = None,
 ) -> str:
     """Create a personal link. The secret is in the URL fragment, which browsers never send.
 
@@ -116,7 +118,8 @@ async def create_link(
     secret = f"{author.id}-{secrets.token_urlsafe(_RANDOM_LENGTH * 3 // 4)}"
     if own_invite:
         secret += invite_code
-    await _store_secret(runtime, author, kind, await _link_hash(runtime, author.guild_id, secret))
+    hash = await _link_hash(runtime, author.guild_id, secret)
+    await _store_secret(runtime, author, kind, hash, issuer_id)
     return f"{invitation_url(runtime, invite_code)}#as={secret}"
 
 
@@ -145,16 +148,28 @@ async def resolve_link(runtime: Runtime, guild_id: int, secret: str) -> Imported
     hash = await _link_hash(runtime, guild_id, secret)
     for row in await runtime.metadata.list_claim_secrets(int(id)):
         if not _is_expired(runtime, row) and hmac.compare_digest(row.hash, hash):
+            if row.issuer_id and not await _is_administrator(runtime, guild_id, row.issuer_id):
+                return None
             authors = await runtime.metadata.get_authors(guild_id, [row.author_id])
             return next((author for author in authors if author.state == PRESENT), None)
     return None
+
+
+async def _is_administrator(runtime: Runtime, guild_id: int, user_id: int) -> bool:
+    snapshot = await runtime.load_membership(guild_id, [user_id])
+    member = snapshot and snapshot.members.get(user_id)
+    if snapshot is None or member is None or await runtime.sanctions.is_suspended(user_id):
+        return False
+    return bool(resolve_permissions(snapshot, member, None, runtime.wall_ms()) & P.ADMINISTRATOR)
 
 
 def _is_expired(runtime: Runtime, secret: ClaimSecret) -> bool:
     return runtime.has_expired(secret.expires_at_ms, SECRET_TTL_MS[secret.kind] // 1000)
 
 
-async def _store_secret(runtime: Runtime, author: ImportedAuthor, kind: str, hash: bytes) -> None:
+async def _store_secret(
+    runtime: Runtime, author: ImportedAuthor, kind: str, hash: bytes, issuer_id: int | None = None
+) -> None:
     async with runtime.claims.lock:
         now, sent_count = runtime.wall_ms(), 0
         if kind != ADMIN_LINK:
@@ -176,6 +191,7 @@ async def _store_secret(runtime: Runtime, author: ImportedAuthor, kind: str, has
             expires_at_ms=now + SECRET_TTL_MS[kind],
             made_at_ms=now,
             made=sent_count + 1,
+            issuer_id=issuer_id,
         )
         await runtime.write([row])
 

@@ -104,8 +104,11 @@ async def ensure_invitation(scope: GuildScope) -> str:
 async def create_personal_link(scope: GuildScope, author: ImportedAuthor) -> str:
     """Create a personal link. Without a public invitation, it uses an expiring invite."""
     runtime = scope.runtime
+    issuer_id = scope.caller.user_id or None
     if code := await get_invitation_code(runtime, await require_origin(scope)):
-        return await claim_secrets.create_link(runtime, author, ADMIN_LINK, code)
+        return await claim_secrets.create_link(
+            runtime, author, ADMIN_LINK, code, issuer_id=issuer_id
+        )
     # Links share an invite, so that one link per author stays within the invite limit.
     recent = (
         invite.code
@@ -118,7 +121,9 @@ async def create_personal_link(scope: GuildScope, author: ImportedAuthor) -> str
     )
     form = InviteCreateForm(max_age=LINK_INVITE_TTL_S, unique=True)
     code = next(recent, None) or await _create_invite(scope, form)
-    return await claim_secrets.create_link(runtime, author, ADMIN_LINK, code, own_invite=True)
+    return await claim_secrets.create_link(
+        runtime, author, ADMIN_LINK, code, own_invite=True, issuer_id=issuer_id
+    )
 
 
 # On a crash: the effect is that of a lost response.

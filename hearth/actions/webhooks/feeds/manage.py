@@ -125,10 +125,9 @@ async def create_feed(scope: ChannelScope, body: FeedCreate) -> FeedObject:
         name=body.name or name_after(url),
         token_hash=b"",
         sealed_token=b"",
-        user_id=scope.caller.user_id or None,
         role_id=body.role_id,
         tag_id=body.tag_id,
-    )
+    ).taken_over_by(scope.caller.user_id)
     _validate_role(scope, webhook)
     _validate_tag(scope, webhook)
     scope.rate_limit("feed requests", FETCH_RATE)
@@ -162,7 +161,7 @@ async def update_feed(scope: WebhookScope, body: FeedPatch) -> FeedObject:
         after = replace(after, role_id=body.role_id)
         _validate_role(scope, after)
     if body.role_id or await is_webhook_paused(scope.runtime, scope.snapshot, before):
-        after = replace(after, user_id=scope.caller.user_id or None)
+        after = after.taken_over_by(scope.caller.user_id)
     if after != before:
         channel_ids = dict.fromkeys((before.channel_id, after.channel_id))
         await scope.commit(

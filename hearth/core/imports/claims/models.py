@@ -112,6 +112,8 @@ class ClaimSecret(Struct, frozen=True, gc=False, kw_only=True):
     made_at_ms: int
     made: int = 1
     guesses: int = 0
+    issuer_id: int | None = None
+    """The administrator who got the link. It works only while they are one."""
 
 
 @wire_name("AuthorSweep")

@@ -18,7 +18,8 @@ def is_dm_allowed(sender: User, recipient: User, context: DmContext) -> bool:
     """Return whether `sender` may send a direct message to `recipient`.
 
     A block by either side forbids it. Bots need a shared guild, and cannot write to bots. Users
-    need a shared guild, an earlier conversation or a friendship. Deleted accounts get nothing.
+    need a shared guild, a conversation that is still open or a friendship. Deleted accounts get
+    nothing.
     """
     if context.blocked or recipient.is_deleted:
         return False

@@ -25,6 +25,19 @@ def suspended_condition(column: str) -> str:
 class SanctionQueries(BaseQueries):
     """Sanction queries."""
 
+    async def list_creator_ids(self, guild_id: int) -> set[int]:
+        """Return the users behind a guild's invites, webhooks, templates and bots."""
+        statement = (
+            "SELECT inviter_id FROM invites WHERE guild_id = ?"
+            " UNION SELECT user_id FROM webhooks WHERE guild_id = ?"
+            " UNION SELECT creator_id FROM templates WHERE guild_id = ?"
+            " UNION SELECT user_id FROM integrations WHERE guild_id = ?"
+            " UNION SELECT owner_id FROM applications WHERE EXISTS (SELECT 1 FROM members m"
+            " WHERE m.guild_id = ? AND m.user_id = applications.bot_id)"
+        )
+        rows = await self._database.query(lambda c: c.request_all(statement, [guild_id] * 5))
+        return {user_id for (user_id,) in rows if user_id}
+
     async def list_departures(self, guild_id: int, user_ids: Iterable[int]) -> list[Departure]:
         """Return how these users last left a guild, if they ever did."""
         wanted = list(user_ids)

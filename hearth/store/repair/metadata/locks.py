@@ -168,7 +168,7 @@ LOCKS = (
     ),
     Lock(
         "guilds",
-        "widget_enabled = 0, bots_capped = 1, features ="
+        "widget_enabled = 0, features ="
         " (SELECT json_group_array(value) FROM json_each(features) WHERE value <> 'DISCOVERABLE')",
         "Communities with uncertain settings",
         "Their widget and discovery are off. The owner should check all community settings.",
@@ -248,7 +248,7 @@ LOCKS = (
     ),
     Lock(
         "integrations",
-        f"user_id = {NOBODY}",
+        f"user_id = {NOBODY}, is_cap_deferred = 0",
         "Bots that no member is responsible for",
         "The owner can add them again.",
     ),

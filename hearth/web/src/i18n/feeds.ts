@@ -10,7 +10,7 @@ export const feeds = texts("feeds", {
   checking: "Checking…",
   check: "Check {name} now",
   edit: "Edit {name}",
-  paused: "Paused, because its creator was restricted or removed.",
+  paused: "Paused, because its creator was restricted or lost access.",
   resume: "Resume",
   mentionDenied: "The role isn't mentioned, because the feed's creator is no longer allowed to. Edit the feed to take it over.",
   form: {

@@ -70,6 +70,7 @@ export const refusals = texts("refusals", {
     "blocked by you": "You blocked them. Unblock them first.",
     "restricted by you":
       "Your privacy settings don't allow DMs from them. Change that in Settings → Privacy, or add them as a friend.",
+    "no shared community": "You don't share a community with them. Add them as a friend to message them.",
     "account deleted": "This account was deleted.",
     "read-only member": "You can message them once you can post in a community you share.",
     "disk full": "The server's disk is full. Tell the server operator.",

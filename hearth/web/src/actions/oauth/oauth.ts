@@ -14,8 +14,7 @@ export async function answerRequest(search: string, body: Answer): Promise<strin
 export const listAuthorizations = () => request<Authorization[]>("GET", "/oauth2/tokens");
 export const revokeAuthorization = (id: Id) => request("DELETE", `/oauth2/tokens/${id}`);
 
-export const listBots = (guildId: Id) => request<{ capped: boolean; bots: GuildBot[] }>("GET", `/guilds/${guildId}/bots`);
+export const listBots = (guildId: Id) => request<{ bots: GuildBot[] }>("GET", `/guilds/${guildId}/bots`);
 export const botIn = (guildId: Id, botId: Id) => request<GuildBot>("GET", `/guilds/${guildId}/bots/${botId}`);
-export const capBots = (guildId: Id, capped: boolean) => request("PATCH", `/guilds/${guildId}/bots`, { body: { capped } });
 export const takeOverBot = (guildId: Id, botId: Id) => request("PUT", `/guilds/${guildId}/bots/${botId}/sponsor`);
 export const removeBot = (guildId: Id, id: Id) => request("DELETE", `/guilds/${guildId}/integrations/${id}`);

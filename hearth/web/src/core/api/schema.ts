@@ -442,13 +442,11 @@ export type GuideObject = { guild_id: string; enabled: boolean; welcome_message:
 
 export type GuidePut = { enabled?: boolean | null; welcome_message?: GreetingForm | null; new_member_actions?: Array<GuideEntryForm> | null; resource_channels?: Array<GuideEntryForm> | null };
 
-export type GuildBotObject = { integration: IntegrationObject; role_id: string | null; permissions: string; withheld: string; stranded: boolean; paused: boolean };
+export type GuildBotObject = { integration: IntegrationObject; role_id: string | null; permissions: string; withheld: string; stranded: boolean; paused: boolean; cap_deferred: boolean };
 
-export type GuildBotsObject = { capped: boolean; bots: Array<GuildBotObject> };
+export type GuildBotsObject = { bots: Array<GuildBotObject> };
 
-export type GuildBotsPatch = { capped: boolean };
-
-export type GuildChoice = { id: string; name: string; icon: string | null; permissions: string; everyone_permissions: string; has_bot: boolean; capped: boolean; channels: Array<ChannelChoice> };
+export type GuildChoice = { id: string; name: string; icon: string | null; permissions: string; everyone_permissions: string; has_bot: boolean; channels: Array<ChannelChoice> };
 
 export type GuildCreate = { name: string; description?: string | null; region?: string | null; verification_level?: 0 | 1 | 2 | 3 | 4 | null; default_message_notifications?: 0 | 1 | null; explicit_content_filter?: 0 | 1 | 2 | null; preferred_locale?: "ar" | "bg" | "cs" | "da" | "de" | "el" | "en-GB" | "en-US" | "es-419" | "es-ES" | "fi" | "fr" | "he" | "hi" | "hr" | "hu" | "id" | "it" | "ja" | "ko" | "lt" | "nl" | "no" | "pl" | "pt-BR" | "ro" | "ru" | "sv-SE" | "th" | "tr" | "uk" | "vi" | "zh-CN" | "zh-TW" | null; roles?: Array<RoleOfNew> | null; channels?: Array<ChannelOfNew> | null; afk_channel_id?: string | number | null; afk_timeout?: 60 | 300 | 900 | 1800 | 3600 | null; system_channel_id?: string | number | null; system_channel_flags?: string | number | null; icon?: string | null };
 

@@ -16,7 +16,6 @@ export interface GuildChoice {
   permissions: string;
   everyone_permissions: string;
   has_bot: boolean;
-  capped: boolean;
   channels: { id: Id; name: string }[];
 }
 
@@ -55,6 +54,8 @@ export interface GuildBot {
   stranded: boolean;
   /** Whether its owner was kicked or banned. */
   paused: boolean;
+  /** Whether it still has what is `withheld`, because it was added before bots were limited. */
+  cap_deferred?: boolean;
 }
 
 /** Return where a redirect address leads, for people: its host, or the scheme of an app. */

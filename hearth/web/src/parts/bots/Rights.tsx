@@ -42,9 +42,9 @@ export function Rights(props: { guildId: Id; bot: GuildBot }): JSX.Element {
   const withheld = () => named(BigInt(props.bot.withheld));
   const sponsor = () => userName(props.bot.integration.user);
   const whole = () => {
-    if (!props.bot.integration.application.bot) return <p>{text.onlyCommands}</p>;
     if (props.bot.paused) return <p class={styles.warn}>{text.paused}</p>;
     if (props.bot.stranded) return <p class={styles.warn}>{text.stranded({ name: sponsor() })}</p>;
+    if (!props.bot.integration.application.bot) return <p>{text.onlyCommands}</p>;
     return has() & P.ADMINISTRATOR ? <p class={styles.warn}>{text.administrator}</p> : undefined;
   };
   return (
@@ -52,12 +52,15 @@ export function Rights(props: { guildId: Id; bot: GuildBot }): JSX.Element {
       <Show when={!whole()} fallback={whole()}>
         <p>{!ordinary() ? (more().length ? text.only : text.nothing) : more().length ? text.more : text.ordinary}</p>
         <Chips names={more()} />
-        <Show when={withheld().length}>
+        <Show when={withheld().length && !props.bot.cap_deferred}>
           <details>
             <summary>{text.withheld({ count: withheld().length, name: sponsor() })}</summary>
             <Chips names={withheld()} />
           </details>
         </Show>
+      </Show>
+      <Show when={withheld().length && props.bot.cap_deferred && !props.bot.paused}>
+        <p class={styles.warn}>{text.deferred({ name: sponsor() })}</p>
       </Show>
     </div>
   );

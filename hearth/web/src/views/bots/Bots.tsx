@@ -1,8 +1,8 @@
-// The bots of a community: what each may do, how to limit or remove it, and the cap on all of them.
+// The bots of a community: what each may do, and how to limit, take over or remove it.
 import { createEffect, createSignal, For, type JSX, onMount, Show, Suspense } from "solid-js";
 import { createResource } from "../../ui/loading/resource.ts";
 import { createStore, reconcile } from "solid-js/store";
-import { capBots, listBots, takeOverBot } from "../../actions/oauth/oauth.ts";
+import { listBots, takeOverBot } from "../../actions/oauth/oauth.ts";
 import type { GuildBot } from "../../core/oauth/oauth.ts";
 import type { Id } from "../../core/api/types.ts";
 import { oauth } from "../../i18n/oauth.ts";
@@ -16,10 +16,8 @@ import { mayIn } from "../../store/guilds/channels.ts";
 import { limitDraft } from "../../store/bots/commands.ts";
 import { myId } from "../../store/users/session.ts";
 import { Button } from "../../ui/Button.tsx";
-import { Switch } from "../../ui/Field.tsx";
 import { loaded } from "../../ui/loaded.ts";
 import { follow, hash, navigate } from "../../ui/router.ts";
-import { attempt } from "../../ui/toast.tsx";
 import { LoadError } from "../../ui/loading/LoadError.tsx";
 import styles from "../settings/Settings.module.css";
 import { CommandLimits } from "../../parts/bots/commands/CommandLimits.tsx";
@@ -30,27 +28,20 @@ export default function Bots(props: { guildId: Id }): JSX.Element {
   const [found] = createResource(() => [botChanges[props.guildId]], () => listBots(props.guildId));
   // A store keeps the card of each bot, so an open editor survives a reload of the list.
   const [bots, setBots] = createStore<(GuildBot & { id: Id })[]>([]);
-  const [capped, setCapped] = createSignal(false);
   createEffect(() => {
     const now = found.state === "ready" && found.latest;
     if (!now) return;
-    setCapped(now.capped);
     setBots(reconcile(now.bots.map((bot) => ({ ...bot, id: bot.integration.id }))));
   });
-  const cap = async (on: boolean) => {
-    setCapped(on);
-    if (!(await attempt(() => capBots(props.guildId, on)))) setCapped(!on);
-  };
-  const isAdministrator = () => mayIn(props.guildId, "ADMINISTRATOR");
   return (
     <div class={styles.section}>
       <h1>{settings.communityTabs.bots}</h1>
       <LoadError of={found} />
       <Show when={loaded(found)}>
-        <Switch label={text.cap} hint={isAdministrator() ? text.capHint : text.capLocked} checked={capped()} disabled={!isAdministrator()} onChange={(on) => void cap(on)} />
+        <p class="soft">{text.limited}</p>
         <ul class={own.list}>
           <For each={bots} fallback={<li class="soft">{text.none}</li>}>
-            {(bot) => <Card guildId={props.guildId} bot={bot} capped={capped()} />}
+            {(bot) => <Card guildId={props.guildId} bot={bot} />}
           </For>
         </ul>
         <p class="soft">{text.builtIn({ link: <a href={`/settings/guild/${props.guildId}/automations`} onClick={follow}>{settings.communityTabs.automations}</a> })}</p>
@@ -63,7 +54,7 @@ export default function Bots(props: { guildId: Id }): JSX.Element {
   );
 }
 
-function Card(props: { guildId: Id; bot: GuildBot; capped: boolean }): JSX.Element {
+function Card(props: { guildId: Id; bot: GuildBot }): JSX.Element {
   const id = props.bot.integration.id;
   const application = () => props.bot.integration.application;
   const [limiting, setLimiting] = createSignal(Object.keys(limitDraft(props.guildId, id)).length > 0);
@@ -91,7 +82,7 @@ function Card(props: { guildId: Id; bot: GuildBot; capped: boolean }): JSX.Eleme
             {text.commands}
           </Button>
         </Show>
-        <Show when={props.bot.paused || (props.capped && application().bot && props.bot.integration.user?.id !== myId())}>
+        <Show when={props.bot.paused || props.bot.integration.user?.id !== myId()}>
           <Button onClick={takeOver}>{text.takeOver}</Button>
         </Show>
         <Button kind="quiet" onClick={() => askToRemove(props.guildId, props.bot)}>

@@ -155,7 +155,7 @@ function Request(props: { asked: Asked; link: URLSearchParams; answer: (body: An
           <Show when={choices.length} fallback={<p class={own.warn}>{withWebhook && !withBot ? text.noChannel : text.noCommunity}</p>}>
             <SelectField
               label={text.community}
-              hint={withBot && guild()?.has_bot ? text.again : withBot && guild()?.capped ? text.capped : undefined}
+              hint={withBot && guild()?.has_bot ? text.again : withBot && guild() ? text.capped : undefined}
               value={guildId()}
               options={[["", text.choose], ...choices.map((one): [string, string] => [one.id, one.name])]}
               onChange={(event) => setGuildId(event.currentTarget.value)}
