@@ -424,6 +424,7 @@ class StorageConfig(Struct, frozen=True, kw_only=True):
     ] = 256 << 20
     """Free space to keep on the disk of the data directory. If less is left, new messages and edits
     are refused with status 503. Reading and deleting still work, so that users can free space.
+    Uploads, exports and imports stop earlier, by 1 GiB or 5% of the disk, whichever is less.
     """
 
     search_bytes: Annotated[
@@ -544,9 +545,10 @@ class MediaConfig(Struct, frozen=True, kw_only=True):
     above 1 raises it.
     """
 
-    user_bytes: Bytes = 0
-    """Maximum size of all files of one user or bot. 0 means no limit. Deleted files do not count,
-    nor do files that were sent before Hearth had this setting.
+    user_bytes: Bytes | None = None
+    """Maximum size of all files of one person, including those of their bots and webhooks. If it
+    is not set, it is a quarter of the disk, or unlimited with a bucket. 0 means no limit. Deleted
+    files do not count. People above the limit keep their files, but can't add any.
     """
 
     guild_bytes: Bytes = 0

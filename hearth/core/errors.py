@@ -354,7 +354,7 @@ BODY_TOO_LARGE = ErrorSpec(
     413,
     "Request entity too large",
     "Send a smaller body or smaller files. The storage of the guild or of your account may "
-    "also be full.",
+    "also be full. A bot or webhook shares its owner's storage.",
 )
 FEATURE_DISABLED = ErrorSpec(
     40006,

@@ -66,7 +66,7 @@ def _media_limits(config: Config) -> MediaLimits:
     return MediaLimits(
         file_bytes=media.file_bytes,
         user_bytes_per_hour=media.user_bytes_per_hour,
-        user_bytes=media.user_bytes,
+        user_bytes=media.user_bytes if config.storage.files == "disk" else media.user_bytes or 0,
         guild_bytes=media.guild_bytes,
         allowed=media.allowed_types,
         denied=media.denied_types,

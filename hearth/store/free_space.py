@@ -6,6 +6,7 @@ from pathlib import Path
 
 import lmdb
 
+from hearth.core.operator.disk_space import low_space_threshold
 from hearth.core.ports.errors import StorageFullError
 
 NO_SPACE_ERRNOS = frozenset({errno.ENOSPC, errno.EDQUOT, errno.EFBIG, errno.EROFS})
@@ -25,6 +26,24 @@ def free_bytes(path: Path) -> int:
     except OSError:
         return 0
     return stat.f_bavail * stat.f_frsize
+
+
+def file_reserve_bytes(path: Path, reserve_bytes: int) -> int:
+    """Return the free space that files leave on the disk of `path`, given that of messages."""
+    try:
+        stat = os.statvfs(path)
+    except OSError:
+        return reserve_bytes
+    return low_space_threshold(stat.f_blocks * stat.f_frsize, reserve_bytes)
+
+
+def require_file_space(path: Path, reserve_bytes: int, count: int = 0) -> None:
+    """Raise `StorageFullError` if `count` more bytes would take the room that messages need."""
+    free = free_bytes(path)
+    needed = file_reserve_bytes(path, reserve_bytes) + count
+    if free < needed:
+        error = disk_full_error(path, needed)
+        raise error if free < reserve_bytes else StorageFullError(str(error), "file storage full")
 
 
 def disk_full_error(path: Path, needed_bytes: int = 0) -> StorageFullError:

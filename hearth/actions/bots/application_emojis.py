@@ -4,7 +4,12 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from hearth.actions.bots.scopes import ApplicationScope
-from hearth.actions.messages.files.assets import IMAGE_BODY_BYTES, asset_type, store_image
+from hearth.actions.messages.files.assets import (
+    IMAGE_BODY_BYTES,
+    asset_type,
+    charge_asset,
+    store_image,
+)
 from hearth.core.bots.application_emojis import (
     ApplicationEmoji,
     ApplicationEmojiCreate,
@@ -67,7 +72,8 @@ async def create_application_emoji(
         user_id=scope.caller.user_id,
         animated=image.animated,
     )
-    await runtime.write([emoji, _build_asset(scope, emoji.id, blob.hash, asset_type(image))])
+    asset = _build_asset(scope, emoji.id, blob.hash, asset_type(image))
+    await runtime.write([emoji, await charge_asset(scope, asset, blob.size)])
     return (await _serialize_emojis(scope, emoji))[0]
 
 

@@ -144,7 +144,7 @@ async def _update(scope: Scope, before: Application, body: ApplicationPatch) -> 
     for name, folder in (("icon", "app-icons"), ("cover_image", "app-covers")):
         if (data_uri := getattr(body, name)) is not UNSET:
             path = f"{folder}/{after.id}"
-            change = await prepare_image_change(runtime, name, data_uri, path, user_id=after.bot_id)
+            change = await prepare_image_change(scope, name, data_uri, path, user_id=after.bot_id)
             after = replace(after, **{name: change.hash})
             images += change.save
             delete += change.delete

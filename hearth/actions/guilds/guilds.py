@@ -129,7 +129,7 @@ async def update_guild(scope: GuildScope, body: GuildPatch) -> GuildObject:
     for name in image_fields:
         path = f"{GUILD_IMAGE_PATHS[name]}/{before.id}"
         change = await prepare_image_change(
-            scope.runtime, name, getattr(body, name), path, guild_id=before.id
+            scope, name, getattr(body, name), path, guild_id=before.id
         )
         after = replace(after, **{name: change.hash})
         store_only += change.save
@@ -188,7 +188,7 @@ async def save_new_guild(
     store_only: list[Entity] = []
     if body.icon:
         path = f"{GUILD_IMAGE_PATHS['icon']}/{guild_id}"
-        change = await prepare_image_change(runtime, "icon", body.icon, path, guild_id=guild_id)
+        change = await prepare_image_change(scope, "icon", body.icon, path, guild_id=guild_id)
         values["icon"] = change.hash
         store_only = change.save
     guild = Guild(id=guild_id, owner_id=caller_id, **body.values(), **values)

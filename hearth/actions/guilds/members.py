@@ -186,7 +186,7 @@ async def update_my_guild_member(scope: GuildScope, body: MyMemberPatch) -> Memb
         if data_uri is not UNSET:
             owners = {"guild_id": scope.guild.id, "user_id": _require_own_member(scope).user_id}
             path = f"guilds/{owners['guild_id']}/users/{owners['user_id']}/{name}s"
-            change = await prepare_image_change(scope.runtime, name, data_uri, path, **owners)
+            change = await prepare_image_change(scope, name, data_uri, path, **owners)
             values[name] = change.hash
             store_only += change.save
             delete += change.delete

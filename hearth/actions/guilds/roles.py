@@ -144,7 +144,7 @@ async def _prepare_icon(scope: GuildScope, role: Role, body: RolePatch) -> Image
         return ImageChange(role.icon, [], [])
     path = f"role-icons/{role.id}"
     return await prepare_image_change(
-        scope.runtime, "icon", body.icon, path, max_bytes=MAX_ICON_BYTES, role_id=role.id
+        scope, "icon", body.icon, path, max_bytes=MAX_ICON_BYTES, role_id=role.id
     )
 
 

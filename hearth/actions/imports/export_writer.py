@@ -43,6 +43,7 @@ from hearth.core.operator.exports import ExportProgress
 from hearth.core.serialization import decode_query, encode, timestamp
 from hearth.core.users.models import user_object
 from hearth.core.voice.temporary_channels import without_temporary_channels
+from hearth.runtime.disk_space import file_reserve_bytes
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
 from hearth.util.zip_writer import ZipWriter
@@ -72,7 +73,7 @@ async def write_guild_export(
 
     On OSError, `StorageError` or `ApiError`, no partial file is left behind.
     """
-    async with ZipWriter(path, reserve_bytes=runtime.settings.reserve_bytes) as archive:
+    async with ZipWriter(path, reserve_bytes=file_reserve_bytes(runtime.settings)) as archive:
         await _ExportWriter(runtime, guild_id, archive, progress).write()
 
 

@@ -407,9 +407,7 @@ async def update_group_dm(scope: ChannelScope, body: ChannelPatch) -> DmChannelO
     icon = ImageChange(before.icon, [], [])
     if body.icon is not UNSET:
         path = f"channel-icons/{before.id}"
-        icon = await prepare_image_change(
-            scope.runtime, "icon", body.icon, path, channel_id=before.id
-        )
+        icon = await prepare_image_change(scope, "icon", body.icon, path, channel_id=before.id)
         after = replace(after, icon=icon.hash)
     if after != before:
         notices: list[Step] = []

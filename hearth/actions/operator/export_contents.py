@@ -48,6 +48,7 @@ from hearth.core.users.models import Application, User, user_object
 from hearth.core.users.relationships import note_object, relationship_object
 from hearth.core.users.settings import JSON_SETTINGS
 from hearth.core.webhooks.models import webhook_object
+from hearth.runtime.disk_space import file_reserve_bytes
 from hearth.runtime.languages import texts_for
 from hearth.runtime.runtime import Runtime
 from hearth.util.zip_writer import ZipWriter
@@ -62,7 +63,7 @@ async def write_export(runtime: Runtime, user_id: int, path: Path) -> None:
     """Write the zip file. Raises OSError, and leaves no partial file."""
     await runtime.load_users([user_id])
     texts = await texts_for(runtime, user_id)
-    async with ZipWriter(path, reserve_bytes=runtime.settings.reserve_bytes) as archive:
+    async with ZipWriter(path, reserve_bytes=file_reserve_bytes(runtime.settings)) as archive:
         await archive.write("README.txt", texts.export_readme.encode())
         for name, value in (await _collect_account_data(runtime, user_id)).items():
             await archive.write(f"{name}.json", _format_json(value))

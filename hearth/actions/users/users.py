@@ -188,7 +188,7 @@ async def update_my_user(scope: UserScope, body: MyUserPatch) -> PrivateUserObje
     delete: list[Entity] = []
     if body.avatar is not UNSET:
         change = await prepare_image_change(
-            runtime, "avatar", body.avatar, f"avatars/{caller_id}", user_id=caller_id
+            scope, "avatar", body.avatar, f"avatars/{caller_id}", user_id=caller_id
         )
         user = replace(user, avatar=change.hash)
         images, delete = change.save, change.delete
@@ -280,7 +280,7 @@ async def _apply_banner(
         return account, ImageChange(account.banner, [], [])
     caller_id = account.user_id
     change = await prepare_image_change(
-        scope.runtime, "banner", body.banner, f"banners/{caller_id}", user_id=caller_id
+        scope, "banner", body.banner, f"banners/{caller_id}", user_id=caller_id
     )
     return replace(account, banner=change.hash), change
 

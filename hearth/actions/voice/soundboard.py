@@ -5,7 +5,7 @@ from msgspec.structs import replace
 
 from hearth.actions.messages.automod import screen_texts
 from hearth.actions.messages.expressions.base import ExpressionRules
-from hearth.actions.messages.files.assets import store_blob
+from hearth.actions.messages.files.assets import as_chunks, charge_asset
 from hearth.core.errors import (
     EFFECT_OUTSIDE_VOICE,
     EFFECT_WHILE_SILENCED,
@@ -19,12 +19,14 @@ from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.channels import ChannelType
 from hearth.core.idempotency import Action
 from hearth.core.messages.files.assets import Asset
+from hearth.core.messages.files.image_processor import InvalidImageError
 from hearth.core.messages.files.images import data_uri_size, parse_data_uri
 from hearth.core.messages.files.media_headers import HEAD_BYTES, sniff_audio_type
 from hearth.core.messages.limits import require_free_slot
 from hearth.core.operations import operation
 from hearth.core.patch import FieldChange, diff_fields
 from hearth.core.permissions import P
+from hearth.core.ports.errors import StorageError
 from hearth.core.rate_limits import Rate
 from hearth.core.text.emoji import normalize_emoji
 from hearth.core.voice.default_sounds import DEFAULT_SOUNDS
@@ -44,7 +46,6 @@ from hearth.core.voice.soundboard import (
     sound_object,
 )
 from hearth.runtime.refetch import refetch
-from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import AuditDraft, ChannelScope, GuildScope, UserScope
 
 PATH = "/guilds/{guild_id}/soundboard-sounds"
@@ -91,7 +92,7 @@ async def create_guild_soundboard_sound(scope: GuildScope, body: SoundCreate) ->
     await screen_texts(scope, None, sound.name)
     await scope.commit(
         save=[sound],
-        store_only=[await _store_file(scope.runtime, sound, body.sound)],
+        store_only=[await _store_file(scope, sound, body.sound)],
         audit=[_audit(AuditAction.SOUNDBOARD_SOUND_CREATE, None, sound)],
         events=[SoundCreated(sound)],
     )
@@ -180,7 +181,7 @@ def _with_fields(scope: GuildScope, sound: Sound, body: SoundFields) -> Sound:
     )
 
 
-async def _store_file(runtime: Runtime, sound: Sound, data_uri: str) -> Asset:
+async def _store_file(scope: GuildScope, sound: Sound, data_uri: str) -> Asset:
     """Store the file of a data URI; return the row that the commit has to save."""
     invalid = invalid_form(
         (("sound",), "SOUND_INVALID", "Expected a data URI of an MP3, Ogg or WAV file.")
@@ -192,14 +193,19 @@ async def _store_file(runtime: Runtime, sound: Sound, data_uri: str) -> Asset:
     kind = None if data is None else sniff_audio_type(data[:HEAD_BYTES])
     if data is None or kind is None or kind not in SOUND_TYPES:
         raise invalid
-    blob = await store_blob(runtime, data)
-    content = await runtime.images.probe(blob.hash)
+    try:
+        blob, content = await scope.runtime.images.store(as_chunks(data), len(data))
+    except InvalidImageError:
+        raise invalid from None
+    except StorageError as error:
+        raise error.to_api_error() from error
     if content is None or content.duration_ms is None:
         raise invalid
     if content.duration_ms > MAX_SOUND_DURATION_MS:
         text = f"A sound can be up to {MAX_SOUND_DURATION_MS / 1000} seconds long."
         raise invalid_form((("sound",), "SOUND_TOO_LONG", text))
-    return Asset(path=sound.path, hash=None, blob=blob.hash, type=kind, guild_id=sound.guild_id)
+    asset = Asset(path=sound.path, hash=None, blob=blob.hash, type=kind, guild_id=sound.guild_id)
+    return await charge_asset(scope, asset, blob.size)
 
 
 def _audit(action: AuditAction, before: Sound | None, after: Sound | None) -> AuditDraft:

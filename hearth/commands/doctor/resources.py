@@ -6,9 +6,11 @@ import struct
 from pathlib import Path
 
 from hearth.commands.doctor.findings import Finding
+from hearth.commands.doctor.server import read_offline
 from hearth.commands.formatting import format_size
 from hearth.config import Config
 from hearth.core.operator.disk_space import low_space_threshold
+from hearth.core.ports.errors import StorageOpenError
 from hearth.store.network_share import detect_network_share
 from hearth.util.cgroups import find_cgroups
 
@@ -36,7 +38,23 @@ def check_disk(config: Config) -> list[Finding]:
     log = data / "messages" / "data.mdb"
     if log.exists():
         findings += evaluate_log(log.stat().st_blocks * 512, storage.map_size_bytes)
-    return findings
+    return findings + _check_uploads(config)
+
+
+def _check_uploads(config: Config) -> list[Finding]:
+    """Check that the disk of the uploaded files is mounted."""
+    from hearth.store.files.marker import MISSING_DISK_REMEDY, SAMPLE_SIZE, require_blobs
+
+    data, storage = config.server.data.absolute(), config.storage
+    if storage.files != "disk":
+        return []
+    sample = read_offline(config, lambda metadata: metadata.referenced_blobs(b"", SAMPLE_SIZE))
+    try:
+        require_blobs(data, sample or ())
+    except StorageOpenError:
+        text = f"{data / 'blobs'} lacks this server's uploaded files."
+        return [Finding("uploads", "trouble", text, MISSING_DISK_REMEDY)]
+    return []
 
 
 def evaluate_disk(data: Path, disk: os.statvfs_result, reserve_bytes: int) -> list[Finding]:
@@ -51,7 +69,14 @@ def evaluate_disk(data: Path, disk: os.statvfs_result, reserve_bytes: int) -> li
         )
         findings = [Finding("space", "trouble", text, remedy)]
     elif free < low_space_threshold(total, reserve_bytes):
-        findings = [Finding("space", "warning", f"{text} The disk is nearly full.", remedy)]
+        findings = [
+            Finding(
+                "space",
+                "warning",
+                f"{text} The disk is nearly full, so uploads are refused.",
+                remedy,
+            )
+        ]
     else:
         findings = [Finding("space", "ok", text)]
     if disk.f_files and disk.f_favail < MIN_FREE_INODES:  # Some file systems have no such limit.

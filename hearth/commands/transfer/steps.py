@@ -256,6 +256,7 @@ class StorageTransfer:
         """Return the source and the target for files."""
         from hearth.store.files.bucket import S3Bucket
         from hearth.store.files.disk import DiskBlobStore
+        from hearth.store.files.marker import write_marker
         from hearth.store.transfer.files import DiskEndpoint, S3Endpoint
 
         source = (
@@ -268,6 +269,7 @@ class StorageTransfer:
                 S3Bucket(get_bucket_location(self._target, self._target.files))
             )
         path, reserve_bytes = self._staging_dir / "blobs", self._target.reserve_bytes
+        write_marker(path)
         return source, DiskEndpoint(
             path, DiskBlobStore(path, wall=time.time, reserve_bytes=reserve_bytes)
         )

@@ -27,7 +27,7 @@ from hearth.core.messages.files.image_processor import InvalidImageError
 from hearth.core.messages.files.images import IMAGE_MIME_TYPES, OutputImageType
 from hearth.core.messages.gifs.proxy_urls import proxy_target
 from hearth.core.operations import FileDownload, PngImage
-from hearth.core.ports.errors import StorageError
+from hearth.core.ports.errors import StorageError, StorageFullError
 from hearth.core.users.default_avatars import default_avatar
 from hearth.core.voice.default_sounds import DEFAULT_SOUNDS, render_default_sound
 from hearth.runtime.runtime import Runtime
@@ -160,6 +160,8 @@ class FileRoutes:
             key = await runtime.images.make_variant(file.blob, "webp", 512, animated=False)
         except InvalidImageError:
             raise ApiError(ROUTE_NOT_FOUND) from None
+        except StorageFullError:
+            return await self._serve_unresized(request, file.blob, headers)
         headers["Content-Type"] = IMAGE_MIME_TYPES["webp"]
         return await self._serve_blob(request, runtime.images.cache, key, headers)
 
@@ -247,6 +249,8 @@ class FileRoutes:
             caching = CACHE_REVALIDATE if is_public else "private, max-age=60"
             headers |= {"X-Preview-Error": error.cause, "Cache-Control": caching}
             return await self._serve_blob(request, runtime.blobs, file.blob, headers)
+        except StorageFullError:
+            return await self._serve_unresized(request, file.blob, headers)
         headers["Content-Type"] = IMAGE_MIME_TYPES[form]
         return await self._serve_blob(request, runtime.images.cache, key, headers)
 
@@ -294,7 +298,17 @@ class FileRoutes:
             key = await images.make_variant(asset.blob, type, size or MAX_SIZE, animated=animated)
         except InvalidImageError:
             raise ApiError(ROUTE_NOT_FOUND) from None
+        except StorageFullError:
+            headers["Content-Type"] = f"image/{asset.type}"
+            return await self._serve_unresized(request, asset.blob, headers)
         return await self._serve_blob(request, images.cache, key, headers)
+
+    async def _serve_unresized(
+        self, request: web.BaseRequest, blob: bytes, headers: Mapping[str, str]
+    ) -> web.StreamResponse:
+        """Return an original image, because the disk has no room for a smaller copy."""
+        uncached = {**headers, "Cache-Control": CACHE_REVALIDATE}
+        return await self._serve_blob(request, self._runtime.blobs, blob, uncached)
 
     async def _serve_blob(
         self, request: web.BaseRequest, blobs: BlobStore, blob: bytes, headers: Mapping[str, str]

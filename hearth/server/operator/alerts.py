@@ -16,6 +16,7 @@ from hearth.core.operator.disk_space import low_space_threshold
 from hearth.core.operator.models import AlertText
 from hearth.runtime.periodic import Backoff, supervise
 from hearth.runtime.runtime import Runtime
+from hearth.store.files.disk import DiskBlobStore
 
 POLL_INTERVAL_S = 60.0
 """Interval of the job while no alert changes."""
@@ -24,6 +25,8 @@ HYSTERESIS = 1.1
 """The low-space alert clears at this multiple of the margin above the reserve."""
 
 DISK_FULL_ALERT, DISK_LOW_ALERT = "disk-full", "disk-low"
+
+DISK_MISSING_ALERT = "disk-missing"
 
 ORPHANS_ALERT = "orphaned-messages"
 
@@ -38,6 +41,7 @@ async def run_alerts(runtime: Runtime) -> None:
 
     async def check() -> None:
         await check_disk_space(runtime)
+        await check_files_disk(runtime)
         await email_alerts(runtime)
         await check_orphans(runtime)
 
@@ -68,13 +72,25 @@ async def check_disk_space(runtime: Runtime) -> None:
         await clear_alert(runtime, other)
     if key is not None:
         state = (
-            "is full, so new messages are refused" if key == DISK_FULL_ALERT else "is nearly full"
+            "is full, so new messages are refused"
+            if key == DISK_FULL_ALERT
+            else "is nearly full, so uploads are refused"
         )
         text = f"The disk containing {data.absolute()} {state}."
         remedy = (
             "Free up space or enlarge the disk. `hearth admin stats` shows what uses the space."
         )
         await raise_alert(runtime, key, text, remedy)
+
+
+async def check_files_disk(runtime: Runtime) -> None:
+    """Raise or clear the alert about a disk for uploaded files that has gone since the start."""
+    data, blobs = runtime.settings.data, runtime.blobs
+    if data and isinstance(blobs, DiskBlobStore) and await asyncio.to_thread(blobs.is_disk_missing):
+        text = f"The disk of {data.absolute() / 'blobs'} is missing, so uploads are refused."
+        await raise_alert(runtime, DISK_MISSING_ALERT, text, "Mount the disk again.")
+    else:
+        await clear_alert(runtime, DISK_MISSING_ALERT)
 
 
 async def check_orphans(runtime: Runtime) -> None:

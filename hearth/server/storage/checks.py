@@ -9,6 +9,7 @@ import errno
 import os
 import sqlite3
 import time
+from collections.abc import Sequence
 from contextlib import closing, suppress
 from functools import partial
 from pathlib import Path
@@ -21,6 +22,7 @@ from hearth.core.ports.errors import StorageOpenError, StorageUnreachableError, 
 from hearth.server.storage.files import check_files
 from hearth.store.data_directory import has_data, has_messages, require_intact
 from hearth.store.database_owner import require_own_database
+from hearth.store.files.marker import SAMPLE_SIZE
 from hearth.store.known_addresses import KnownAddresses
 from hearth.store.messages.backend import check_messages
 from hearth.store.metadata.backends import import_postgres
@@ -43,6 +45,7 @@ class _Contents(NamedTuple):
 
     has_users: bool
     has_files: bool
+    sample: Sequence[bytes] = ()
 
 
 def check_directory(config: Config) -> None:
@@ -74,7 +77,7 @@ def check_stores(config: Config) -> None:
         return  # `check_node` compares the other stores with those of the cluster.
     with suppress(StorageUnreachableError), addresses.fail_if_changed():
         _check_messages(config, new=not contents.has_users)
-    asyncio.run(check_files(config, has_files=contents.has_files))
+    asyncio.run(check_files(config, has_files=contents.has_files, sample=contents.sample))
 
 
 def require_newest_data(config: Config) -> None:
@@ -121,7 +124,8 @@ def _check_metadata(config: Config, key: bytes) -> _Contents:
     if schema != known_schema():  # The query for files needs the current tables.
         return _Contents(has_users, has_files=has_users)
     with metadata.connect() as connection:
-        return _Contents(has_users, has_files=bool(referenced_blobs(connection, b"", 1)))
+        sample = referenced_blobs(connection, b"", SAMPLE_SIZE)
+    return _Contents(has_users, has_files=bool(sample), sample=sample)
 
 
 def _load_keyspace_stamps(config: Config) -> StampHistory:

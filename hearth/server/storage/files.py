@@ -3,7 +3,7 @@
 import asyncio
 import logging
 import secrets
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -21,6 +21,13 @@ from hearth.core.ports.errors import (
 from hearth.runtime.stamps import StampLedger, StoreGuard
 from hearth.store.files.disk import DiskBlobStore
 from hearth.store.files.dual_write import DualWriteBlobStore
+from hearth.store.files.marker import (
+    EXPECTED_FILE,
+    SAMPLE_SIZE,
+    adopt_blobs,
+    require_blobs,
+    write_marker,
+)
 from hearth.store.known_addresses import KnownAddresses
 from hearth.store.metadata import SqlMetadataStore
 from hearth.store.transfer.file_state import (
@@ -109,20 +116,28 @@ async def open_files(
     transfer = get_active_transfer(data)
     begins = transfer is None and (transfer := _requested_transfer(config)) is not None
     previous = _get_previous_backend(storage, transfer)
+    if storage.files == DISK and transfer is None:
+        await _require_disk(config, metadata)
+    if DISK in (storage.files, previous):
+        if transfer is not None and transfer.target == DISK:
+            await asyncio.to_thread(write_marker, data / "blobs")  # Its files are still arriving.
+        sample = await metadata.referenced_blobs(b"", SAMPLE_SIZE)
+        await asyncio.to_thread(adopt_blobs, data, sample)
     if storage.files == DISK:
-        if transfer is None:
-            await _require_disk(config, metadata)
         current = DiskBlobStore(
             data / "blobs",
             wall=wall,
             reserve_bytes=storage.reserve_bytes,
             list_referenced=metadata.referenced_blobs,
+            needs_marker=True,
         )
         guard = None
     else:
         current, guard = await _open_bucket(
             config, metadata, wall, keep_until, moving=transfer is not None
         )
+        if previous != DISK:
+            (data / EXPECTED_FILE).unlink(missing_ok=True)
     if previous is None:
         return FileStorage(current, current, guard=guard)
     old = _open_secondary(config, previous, metadata, wall, "tmp-former")
@@ -140,13 +155,16 @@ def open_upload_parts(
     path = config.server.data / "parts"
     reserve_bytes = config.storage.reserve_bytes
     if config.storage.files != DISK:
-        # This disk isn't sized for files, and abandoned uploads must not stop all messages.
+        # This disk isn't sized for files, and abandoned uploads must not stop all others.
         reserve_bytes *= 2
     return DiskBlobStore(path, wall=wall, reserve_bytes=reserve_bytes, temp_dir=temp_dir)
 
 
-async def check_files(config: Config, *, has_files: bool) -> None:
-    """Raise like `open_files`, but claim no bucket and begin no transfer."""
+async def check_files(config: Config, *, has_files: bool, sample: Sequence[bytes] = ()) -> None:
+    """Raise like `open_files`, but claim no bucket and begin no transfer.
+
+    `sample` has some of the files that the metadata names.
+    """
     from hearth.store.files.bucket import S3Bucket
     from hearth.store.files.bucket_claim import read_bucket_claim
 
@@ -159,6 +177,8 @@ async def check_files(config: Config, *, has_files: bool) -> None:
     if storage.files == DISK:
         if is_new and has_files:
             raise _wrong_backend_error(backend, DISK)
+        if transfer is None:
+            require_blobs(config.server.data, sample)
         return
     if is_new and has_files:
         raise _new_bucket_error(config)
@@ -258,7 +278,11 @@ def _open_secondary(
     reserve_bytes = storage.reserve_bytes
     if backend == DISK:
         return DiskBlobStore(
-            data / "blobs", wall=wall, reserve_bytes=reserve_bytes, temp_dir=temp_dir
+            data / "blobs",
+            wall=wall,
+            reserve_bytes=reserve_bytes,
+            temp_dir=temp_dir,
+            needs_marker=True,
         )
     from hearth.store.files.bucket import S3Bucket
     from hearth.store.files.bucket_claim import BUCKET_STATE_DIR, get_or_create_claim

@@ -49,6 +49,7 @@ from hearth.store.files.bucket_claim import (
     read_bucket_claim,
     save_bucket_claim,
 )
+from hearth.store.files.marker import write_marker
 from hearth.store.files.scrub import Scrubber
 from hearth.store.filesystem import (
     FileCopier,
@@ -248,6 +249,8 @@ def finalize_restore(
         )
     else:  # The first start must not trust the stores.
         write_durably(stage / SUSPICION_FILE, b"restored with damage\n")
+    if read_bucket_claim(stage) is None:
+        write_marker(stage / BLOBS_DIR)
     _keep_write_offs(stage, manifest)
     deleted = _reapply_deletions(stage, newer)
     made_at = datetime.fromisoformat(manifest.made_at).timestamp()

@@ -18,6 +18,7 @@ from pathlib import Path
 from typing import TypeVar
 
 from hearth.core.messages.files.blobs import CHUNK_BYTES, Blob, BlobNotFoundError, BlobTooLargeError
+from hearth.store.files.marker import is_marked, missing_disk_error
 from hearth.store.files.scrub import (
     HASH_PREFIXES,
     ListReferenced,
@@ -26,14 +27,11 @@ from hearth.store.files.scrub import (
     find_referenced,
 )
 from hearth.store.filesystem import fsync_dir
-from hearth.store.free_space import NO_SPACE_ERRNOS, disk_full_error, free_bytes
+from hearth.store.free_space import NO_SPACE_ERRNOS, disk_full_error, require_file_space
 
 T = TypeVar("T")
 
 WRITE_BUFFER_BYTES = 256 * 1024
-
-SPACE_CHECK_BYTES = 16 << 20
-"""Recheck free disk space after this many bytes."""
 
 THREADS = 4
 
@@ -45,7 +43,9 @@ class DiskBlobStore:
     """`BlobStore` under `path`.
 
     Several workers may write there, each with its own `temp_dir`. `put` raises `StorageFullError`
-    while less than `reserve_bytes` is free. With `list_referenced`, scrubs find missing files too.
+    well before the free space falls to `reserve_bytes`, where messages stop. With
+    `list_referenced`, scrubs find missing files too. With `needs_marker`, nothing is stored or
+    scrubbed while the marker is missing.
     """
 
     def __init__(
@@ -56,7 +56,9 @@ class DiskBlobStore:
         reserve_bytes: int = 0,
         temp_dir: str = "tmp",
         list_referenced: ListReferenced | None = None,
+        needs_marker: bool = False,
     ) -> None:
+        self._needs_marker = needs_marker
         self._list_referenced = list_referenced
         self._path = path
         self._wall = wall
@@ -140,11 +142,14 @@ class DiskBlobStore:
         return await self._run(partial(self._trim, max_bytes))
 
     async def verify_all(self) -> None:
+        await asyncio.to_thread(self._require_disk)
         for folder in HASH_PREFIXES:
             await self._find_missing(folder)
             await asyncio.to_thread(self.scrubber.scrub, folder)
 
     async def verify_batch(self) -> None:
+        if await asyncio.to_thread(self.is_disk_missing):
+            return
         with suppress(ScrubStoppedError):
             for folder in self.scrubber.oldest(SCRUB_BATCH_SIZE):
                 await self._find_missing(folder)
@@ -183,17 +188,26 @@ class DiskBlobStore:
         except RuntimeError:  # closed already
             work()
 
+    def is_disk_missing(self) -> bool:
+        """Return whether the directory has lost its marker."""
+        return self._needs_marker and not is_marked(self._path)
+
+    def _require_disk(self) -> None:
+        if self.is_disk_missing():
+            raise missing_disk_error(self._path)
+
     def _create_temp_file(self) -> "_TempFile":
-        self._require_space()
+        self._require_disk()
+        self._require_space(0)
         return _TempFile(self._temp_dir / secrets.token_hex(16), self._require_space)
 
-    def _require_space(self) -> None:
-        if free_bytes(self._path) < self._reserve_bytes:
-            raise disk_full_error(self._path, self._reserve_bytes)
+    def _require_space(self, count: int) -> None:
+        require_file_space(self._path, self._reserve_bytes, count)
 
     def _commit(self, temp_file: "_TempFile", under: bytes | None) -> Blob:
         """Fsync, then rename, so that the file appears atomically."""
         blob = temp_file.finish()
+        self._require_disk()
         path = self._blob_path(under or blob.hash)
         with self._lock:
             damaged = self.scrubber.is_damaged(path.name)
@@ -294,12 +308,11 @@ class _DirectoryLock:
 class _TempFile:
     """A file that is being written. Another thread may call `discard` at any time."""
 
-    def __init__(self, path: Path, check_space: Callable[[], None]) -> None:
+    def __init__(self, path: Path, check_space: Callable[[int], None]) -> None:
         self._path = path
         self._check_space = check_space
         self._hash = hashlib.sha256()
         self._size = 0
-        self._checked_size = 0
         self._lock = threading.Lock()
         flags = os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC
         self._file: int | None = os.open(path, flags, 0o600)
@@ -309,9 +322,7 @@ class _TempFile:
         with self._lock:
             if self._file is None:
                 return
-            if self._size - self._checked_size >= SPACE_CHECK_BYTES:
-                self._check_space()
-                self._checked_size = self._size
+            self._check_space(len(data))
             self._hash.update(data)
             self._size += len(data)
             view = memoryview(data)

@@ -26,14 +26,19 @@ from hearth.core.caches import BoundedDict
 from hearth.core.errors import rate_limited
 from hearth.core.messages.files.blobs import Blob, BlobNotFoundError, BlobStore, BlobTooLargeError
 from hearth.core.messages.files.image_conversion import Crop
-from hearth.core.messages.files.image_processor import InvalidImageError, WidgetBanner
+from hearth.core.messages.files.image_processor import (
+    InvalidImageError,
+    WidgetBanner,
+    original_of,
+    variant_key,
+)
 from hearth.core.messages.files.images import OutputImageType, sniff_image_type
 from hearth.core.messages.files.media_headers import HEAD_BYTES, MediaInfo, may_be_media
 from hearth.core.messages.files.strip_metadata import file_type
 from hearth.core.messages.previews.open_graph import PageMetadata
 from hearth.core.ports.errors import StorageError
 from hearth.core.webhooks.feeds.models import FeedDocument
-from hearth.store.free_space import NO_SPACE_ERRNOS, disk_full_error, free_bytes
+from hearth.store.free_space import NO_SPACE_ERRNOS, disk_full_error, free_bytes, require_file_space
 from hearth.util import child_process
 from hearth.util.child_process import Process
 
@@ -161,9 +166,13 @@ class ImagePool:
                 raise BlobTooLargeError
             buffer += chunk
             if len(buffer) >= CHUNK_BYTES:
+                await self._require_file_space(len(buffer))
                 await asyncio.to_thread(self._append, path, buffer)
                 buffer = bytearray()
         await asyncio.to_thread(self._append, path, buffer)
+
+    async def _require_file_space(self, count: int) -> None:
+        await asyncio.to_thread(require_file_space, self._path, self._reserve_bytes, count)
 
     def _append(self, path: Path, data: bytes | bytearray) -> None:
         if free_bytes(self._path) < self._reserve_bytes:
@@ -178,6 +187,7 @@ class ImagePool:
 
     async def _rewrite(self, action: str, original: Path) -> tuple[Blob, MediaInfo]:
         """Have a worker sanitize a local file, and store the result."""
+        await self._require_file_space(await asyncio.to_thread(os.path.getsize, original))
         async with self._temp_file() as cleaned:
             described = await self._convert(action, original, cleaned)
             result = cleaned if described.pop("written") else original
@@ -213,7 +223,7 @@ class ImagePool:
         max_bytes: int | None = None,
     ) -> bytes:
         name = f"{CACHE_VERSION} {hash.hex()} {type} {size} {animated} {max_bytes}"
-        key = hashlib.sha256(name.encode()).digest()
+        key = variant_key(hashlib.sha256(name.encode()).digest(), hash)
         while (other := self._pending_variants.get(key)) is not None:
             await asyncio.wait([other])
         if key in self._failures:
@@ -223,6 +233,7 @@ class ImagePool:
         try:
             if await self._cache.touch(key) and await self._is_intact(key):
                 return key
+            await self._require_file_space(0)
             options = {"type": type, "size": size, "moving": animated, "max_bytes": max_bytes}
             await self._process_blob("variant", hash, into=str(into), **options)
             await self._store_variant(key, into)
@@ -418,7 +429,7 @@ async def _digest(key: bytes, chunks: AsyncIterable[bytes]) -> bytes:
     digest = hashlib.sha256(key)
     async for chunk in chunks:
         digest.update(chunk)
-    return digest.digest()
+    return variant_key(digest.digest(), original_of(key))
 
 
 async def _peek(chunks: AsyncIterable[bytes]) -> tuple[bytes, AsyncIterator[bytes]]:

@@ -30,7 +30,7 @@ from hearth.core.imports.ports import (
     UploadSpaceError,
 )
 from hearth.store.filesystem import read_or_empty
-from hearth.store.free_space import NO_SPACE_ERRNOS, free_bytes
+from hearth.store.free_space import NO_SPACE_ERRNOS, file_reserve_bytes, free_bytes
 from hearth.store.imports.entries import printable_filename, safe_join
 
 if TYPE_CHECKING:
@@ -67,8 +67,8 @@ class DiskImportFolder:
 
     def available_bytes(self) -> int:
         """Return the available disk space."""
-        free = free_bytes(self._folder if self._folder.exists() else self._data)
-        return max(0, free - self._reserve_bytes)
+        folder = self._folder if self._folder.exists() else self._data
+        return max(0, free_bytes(folder) - file_reserve_bytes(folder, self._reserve_bytes))
 
     async def list(self) -> list[ImportFile]:
         """Return the exports and the unfinished uploads, newest first."""

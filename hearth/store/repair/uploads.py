@@ -14,6 +14,7 @@ from hearth.store.backups.destinations import BucketDestination
 from hearth.store.backups.files import list_blobs
 from hearth.store.files.bucket import BucketListing, blob_key
 from hearth.store.files.bucket_claim import BUCKET_STATE_DIR
+from hearth.store.files.marker import EXPECTED_FILE, write_marker
 from hearth.store.files.scrub import HASH_PREFIXES, Scrubber, is_intact
 from hearth.store.filesystem import FileCopier, fsync_dir, make_private_dirs
 from hearth.store.metadata.queries.assets import BLOB_COLUMNS
@@ -123,6 +124,8 @@ class Uploads:
     def record_repair(self, lost: Sequence[str]) -> None:
         """Clear the marks of the repaired files, so that their alert ends."""
         still_there = lost if self._bucket is not None else ()
+        if self._bucket is None and (lost or (self._data / EXPECTED_FILE).exists()):
+            write_marker(self._data / BLOBS_DIR)
         if self.scrubber.path.is_dir():
             self.scrubber.record_repair(still_there, lost)
 

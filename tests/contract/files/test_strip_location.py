@@ -188,6 +188,5 @@ def test_only_known_code_stores_bytes_as_they_are():
         "actions/messages/expressions/emojis.py",  # Moves the emojis of early versions unchanged.
         "actions/messages/files/upload_parts.py",  # Encrypted parts, never served.
         "actions/messages/indexing/snapshots.py",  # Encrypted search indexes.
-        "actions/voice/soundboard.py",  # MP3, Ogg and WAV only.
         "actions/webhooks/avatars.py",  # A smaller copy of a cleaned image.
     }

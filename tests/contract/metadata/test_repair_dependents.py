@@ -25,7 +25,7 @@ NEEDS_NO_LOCK = {
         scheduled_events attendances open_polls welcomes onboarding_answers emojis stickers sounds
         guild_exports imports imported_authors claims claim_requests claim_secrets audit_log
         moderator_actions kept_members kept_messages kept_blobs kept_titles reports report_files
-        moderator_notes appeals role_menus""",
+        moderator_notes appeals role_menus file_senders""",
     "It admits nobody while invites are paused.": "vanity_addresses origins",
     "It admits nobody until a moderator approves it.": "join_requests",
     "It is useless while its account is suspended.": """

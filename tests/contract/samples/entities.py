@@ -433,6 +433,8 @@ ann_avatar = Asset(
     type="gif",
     guild_id=GUILD,
     user_id=ANN,
+    uploader_id=ANN,
+    size=2,
 )
 role_icon = Asset(path=f"role-icons/{ROLE}", hash="i2", blob=b"\x05\xfb", type="png", role_id=ROLE)
 dm_icon = Asset(path="channel-icons/1008", hash="i3", blob=b"\x05", type="png", channel_id=1008)

@@ -133,7 +133,7 @@ FROM_THE_BACKUP = {
     "it grants and reveals nothing": """
         read_states pin_acks dismissed_mentions saved_messages notification_decisions digests
         known_devices used_challenges harvests uploads visits stream_positions waiting_users
-        attendances application_emojis
+        attendances application_emojis file_senders
     """,
     "it is a community's record": """
         audit_log emojis stickers sounds join_requests arrivals former_names member_flags appeals

@@ -366,9 +366,7 @@ async def _prepare_cover(
     if body.image is UNSET:
         return ImageChange(event.image, [], [])
     path = _cover_path(event)
-    return await prepare_image_change(
-        scope.runtime, "image", body.image, path, guild_id=event.guild_id
-    )
+    return await prepare_image_change(scope, "image", body.image, path, guild_id=event.guild_id)
 
 
 def _event_audit(

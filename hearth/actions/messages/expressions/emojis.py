@@ -6,6 +6,7 @@ from hearth.actions.messages.expressions.base import ExpressionManager
 from hearth.actions.messages.files.assets import (
     IMAGE_BODY_BYTES,
     asset_type,
+    charge_asset,
     store_blob,
     store_image,
 )
@@ -99,7 +100,8 @@ async def create_guild_emoji(scope: GuildScope, body: EmojiCreate) -> EmojiObjec
         **EmojiPatch(name=body.name, roles=body.roles).values(),
     )
     _check_roles(scope, emoji)
-    await EMOJIS.commit(scope, None, emoji, _emoji_asset(emoji.id, blob.hash, asset_type(image)))
+    asset = _emoji_asset(emoji.id, blob.hash, asset_type(image))
+    await EMOJIS.commit(scope, None, emoji, await charge_asset(scope, asset, blob.size))
     return (await _render_emojis(scope, emoji))[0]
 
 

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from msgspec.structs import replace
 
 from hearth.actions.messages.expressions.base import ExpressionManager
+from hearth.actions.messages.files.assets import charge_asset
 from hearth.core.errors import (
     FILE_TOO_LARGE,
     INVALID_STICKER,
@@ -99,7 +100,7 @@ async def create_guild_sticker(scope: GuildScope, body: StickerCreate) -> Sticke
         type="gif" if format_type == GIF else "png",
         sticker_id=sticker.id,
     )
-    await STICKERS.commit(scope, None, sticker, asset)
+    await STICKERS.commit(scope, None, sticker, await charge_asset(scope, asset, upload.size))
     return (await _render_stickers(scope, sticker))[0]
 
 

@@ -3,6 +3,9 @@
 from collections.abc import AsyncIterator
 from typing import NamedTuple
 
+from msgspec.structs import replace
+
+from hearth.actions.messages.files.quotas import require_storage_quota
 from hearth.core.commits import Entity
 from hearth.core.errors import invalid_form
 from hearth.core.messages.files.assets import Asset
@@ -13,6 +16,7 @@ from hearth.core.messages.files.images import data_uri_size, parse_data_uri, sni
 from hearth.core.messages.files.media_headers import MediaInfo
 from hearth.core.ports.errors import StorageError
 from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import Scope
 
 MAX_ASSET_BYTES = 8 << 20
 """Maximum size of an avatar, icon, banner or splash."""
@@ -71,7 +75,7 @@ class ImageChange(NamedTuple):
 
 
 async def prepare_image_change(
-    runtime: Runtime,
+    scope: Scope,
     field: str,
     data_uri: str | None,
     path: str,
@@ -85,10 +89,23 @@ async def prepare_image_change(
     """
     if not data_uri:
         return ImageChange(None, [], [Asset(path=path, hash=None, blob=b"", type="")])
-    blob, content = await store_image(runtime, field, data_uri, max_bytes)
+    blob, content = await store_image(scope.runtime, field, data_uri, max_bytes)
     hash = ("a_" if content.animated else "") + blob.hash.hex()[:32]
     asset = Asset(path=path, hash=hash, blob=blob.hash, type=asset_type(content), **owners)
-    return ImageChange(hash, [asset], [])
+    return ImageChange(hash, [await charge_asset(scope, asset, blob.size)], [])
+
+
+async def charge_asset(scope: Scope, asset: Asset, size: int) -> Asset:
+    """Return a new asset that counts against the caller's allowance, or reject it."""
+    caller_id = scope.caller.user_id
+    if not caller_id:
+        return asset
+    # Replacing an image needs room only for the difference.
+    replaced = await scope.runtime.metadata.asset(asset.path)
+    freed = replaced.size if replaced and replaced.uploader_id == caller_id else 0
+    if size > freed:
+        await require_storage_quota(scope.runtime, None, caller_id, size - freed)
+    return replace(asset, uploader_id=caller_id, size=size)
 
 
 def asset_type(content: MediaInfo) -> str:

@@ -17,6 +17,7 @@ from msgspec import UNSET, Struct
 from msgspec.structs import replace
 
 from hearth.actions.messages.files.assets import local_image_url
+from hearth.actions.messages.files.quotas import require_storage_quota
 from hearth.core.errors import (
     FILE_TOO_LARGE,
     STORAGE_FULL,
@@ -63,9 +64,6 @@ _CONTENT_TYPE = re.compile(r"[a-z]+/[a-z0-9.+-]{1,100}")
 
 EXTRA_CONTENT_TYPES = {".webp": "image/webp", ".opus": "audio/ogg", ".md": "text/markdown"}
 """Missing from `mimetypes` in some Python versions."""
-
-GUILD_RESERVATION_MS = 3_600_000
-"""How long an upload takes guild quota from other members. No moderator can see or delete it."""
 
 CHECK_INTERVAL_S = 2.0
 """How often an arriving file's sender is checked again."""
@@ -395,35 +393,6 @@ async def require_caller_quota(scope: GuildScope, size: int) -> list[StorageQuot
     return await require_storage_quota(
         scope.runtime, guild and guild.id, scope.caller.user_id, size
     )
-
-
-async def require_storage_quota(
-    runtime: Runtime, guild_id: int | None, user_id: int, size: int
-) -> list[StorageQuota]:
-    """Reject files that exceed the guild's or the user's storage quota.
-
-    Return the preconditions with which their write stays within it, despite parallel requests.
-    """
-    quotas = storage_quotas(runtime, guild_id, user_id, size)
-    for quota in quotas:
-        await runtime.metadata.check_quota(quota)
-    return quotas
-
-
-def storage_quotas(
-    runtime: Runtime, guild_id: int | None, user_id: int, size: int
-) -> list[StorageQuota]:
-    """Return the precondition for storing `size` more bytes, or none if there is no limit."""
-    limits = runtime.settings.media
-    quota = StorageQuota(
-        user_id=user_id,
-        guild_id=guild_id,
-        added_bytes=size,
-        max_user_bytes=limits.user_bytes,
-        max_guild_bytes=0 if guild_id is None else limits.guild_bytes,
-        reserved_since_ms=runtime.wall_ms() - GUILD_RESERVATION_MS,
-    )
-    return [quota] if quota.max_user_bytes or quota.max_guild_bytes else []
 
 
 # URLs

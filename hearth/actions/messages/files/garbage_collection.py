@@ -6,6 +6,7 @@ from hearth.actions.messages.consumers import attachments
 from hearth.actions.messages.consumers.journal import message_keys
 from hearth.actions.messages.files.upload_parts import collect_parts
 from hearth.core.ids import created_ms, first_id
+from hearth.core.messages.files.image_processor import original_of
 from hearth.core.messages.log import ORPHAN_MARKER, EntryKind
 from hearth.core.operator.models import REPAIR_FILES_ALERT
 from hearth.runtime.cursors import lagging_cursors, led_journals, load_cursors
@@ -21,6 +22,8 @@ BLOB_GRACE_S = 6 * 3600.0
 IMAGE_CACHE_TTL_S = 7 * 86_400.0
 """Measured from a resized image's last use."""
 
+VARIANT_GRACE_S = 60.0
+"""Protects a resized image that a request is about to serve."""
 
 UPLOAD_TTL_S = 86_400.0
 
@@ -64,10 +67,7 @@ async def collect_blobs(runtime: Runtime) -> int:
     Only the coordinator deletes blobs, because only its `gc_lock` knows of a running backup. A blob
     that is stored or touched concurrently survives (see `BlobStore`).
     """
-    unused = runtime.clock.wall() - IMAGE_CACHE_TTL_S
-    async for batch in runtime.images.cache.iter_older_than(unused):
-        for hash in batch:
-            await runtime.images.cache.delete(hash, unused)
+    await _collect_variants(runtime)
     await collect_parts(runtime)
     if not runtime.partitions.coordinating.is_set():
         return 0
@@ -89,6 +89,21 @@ async def collect_blobs(runtime: Runtime) -> int:
     if deleted:
         logger.info("blobs collected=%d", deleted)
     return deleted
+
+
+async def _collect_variants(runtime: Runtime) -> None:
+    """Delete the resized images that are unused, or whose original nothing refers to."""
+    cache = runtime.images.cache
+    unused = runtime.clock.wall() - IMAGE_CACHE_TTL_S
+    async for batch in cache.iter_older_than(unused):
+        for key in batch:
+            await cache.delete(key, unused)
+    served = runtime.clock.wall() - VARIANT_GRACE_S
+    async for batch in cache.iter_older_than(served):
+        referenced = await runtime.metadata.filter_referenced_blobs({*map(original_of, batch)})
+        for key in batch:
+            if original_of(key) not in referenced:
+                await cache.delete(key, served)
 
 
 async def _references_complete_until(runtime: Runtime) -> float:

@@ -14,8 +14,8 @@ from hearth.actions.messages.files.attachments import (
     charge_upload_quota,
     receive_upload,
     require_caller_quota,
-    storage_quotas,
 )
+from hearth.actions.messages.files.quotas import storage_quotas
 from hearth.core.encryption import unseal_ticket
 from hearth.core.errors import (
     FILE_TOO_LARGE,
@@ -156,7 +156,7 @@ async def require_writable(runtime: Runtime, upload: PendingUpload) -> None:
 
 async def _load_quotas(runtime: Runtime, upload: PendingUpload, size: int) -> list[StorageQuota]:
     guild_id = await runtime.metadata.upload_guild_id(upload)
-    return storage_quotas(runtime, guild_id, upload.user_id, size)
+    return await storage_quotas(runtime, guild_id, upload.user_id, size)
 
 
 async def save_change(runtime: Runtime, change: UploadChange) -> None:
@@ -211,8 +211,7 @@ def upload_reader(
         await require_writable(runtime, pending)
         if length is not None and length > pending.size:
             raise ApiError(FILE_TOO_LARGE)
-        limits = runtime.settings.media
-        if (limits.user_bytes or limits.guild_bytes) and pending.reserved_bytes < pending.size:
+        if pending.reserved_bytes < pending.size and await _load_quotas(runtime, pending, 0):
             # Without a reservation, parallel requests would all store their files first.
             await record_change(runtime, UploadChange(pending, replace(pending, epoch=1)))
         upload = await receive_announced(runtime, pending, chunks, is_charged=False)

@@ -14,9 +14,9 @@ from msgspec.structs import replace
 from hearth.actions.messages.files.attachments import (
     attachment_rows,
     delete_files,
-    require_storage_quota,
 )
 from hearth.actions.messages.files.local_links import names_local_object
+from hearth.actions.messages.files.quotas import require_storage_quota
 from hearth.actions.messages.previews.fetch import PreviewFetcher
 from hearth.actions.messages.render import (
     get_referenced_message,

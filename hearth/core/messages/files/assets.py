@@ -24,3 +24,6 @@ class Asset(Struct, frozen=True, gc=False, kw_only=True):
     channel_id: int | None = None
     emoji_id: int | None = None
     sticker_id: int | None = None
+    uploader_id: int | None = None
+    """The user or bot whose allowance `size` counts against."""
+    size: int = 0

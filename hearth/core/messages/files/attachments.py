@@ -158,7 +158,8 @@ class MediaLimits(Struct, frozen=True, kw_only=True):
 
     file_bytes: int = 100 << 20
     user_bytes_per_hour: int = 2 << 30
-    user_bytes: int = 0
+    user_bytes: int | None = None
+    """None means a share of the disk."""
     guild_bytes: int = 0
     allowed: tuple[str, ...] = ()
     denied: tuple[str, ...] = ()

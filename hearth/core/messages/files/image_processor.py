@@ -23,6 +23,16 @@ MAX_JPEG_PIXELS = 256_000_000
 BannerStyle = Literal["shield", "banner1", "banner2", "banner3", "banner4"]
 
 
+def variant_key(digest: bytes, original: bytes) -> bytes:
+    """Return a key in the image cache. It names the original, so that both are deleted together."""
+    return digest[:16] + original
+
+
+def original_of(key: bytes) -> bytes:
+    """Return the hash of a cache entry's original. For keys of earlier versions, there is none."""
+    return key[-32:]
+
+
 class WidgetBanner(Struct, frozen=True, gc=False, kw_only=True):
     """The text on a widget banner: guild name, server name, online count and button label."""
 

@@ -23,11 +23,30 @@ _RESERVED_BYTES = "CASE WHEN u.epoch > 0 OR u.blob IS NOT NULL THEN u.size ELSE 
 _STORED_BYTES = "CASE WHEN u.blob IS NOT NULL THEN u.size ELSE u.received_bytes END"
 """The bytes that count against other members. A mere reservation must not lock them out."""
 
+_RECORD_SENDER = (
+    "INSERT INTO file_senders (id, user_id) SELECT ?, id FROM users WHERE id = ?"
+    " ON CONFLICT (id) DO UPDATE SET user_id = excluded.user_id"
+)
+"""Deleting a bot or webhook must not free the room that its files still take."""
+
+_SENDERS = (
+    "SELECT bot_id FROM applications WHERE owner_id = ?",
+    "SELECT id FROM file_senders WHERE user_id = ?",
+    # A follower webhook posts other people's files, which take no more room.
+    "SELECT id FROM webhooks WHERE user_id = ? AND source_channel_id IS NULL",
+    "SELECT w.id FROM applications a JOIN webhooks w ON w.user_id = a.bot_id"
+    " WHERE a.owner_id = ? AND w.source_channel_id IS NULL",
+)
+"""The bots and webhooks that share a person's allowance."""
+
 
 def enforce_quota(connection: SqlConnection, quota: StorageQuota) -> None:
     """Enforce `StorageQuota`."""
     if quota.max_user_bytes:
-        USERS.lock(connection, "id = ?", [quota.user_id])
+        person_id = _find_person(connection, quota.user_id)
+        USERS.lock(connection, "id = ?", [person_id])
+        if person_id != quota.user_id:
+            connection.execute(_RECORD_SENDER, (quota.user_id, person_id))
     if quota.max_guild_bytes:
         GUILDS.lock(connection, "id = ?", [quota.guild_id])
     _check_quota(connection, quota)
@@ -63,10 +82,24 @@ def _guild_upload_bytes(connection: SqlConnection, quota: StorageQuota) -> int:
     return _sum(connection, size, source, *values)
 
 
+def _find_person(connection: SqlConnection, sender_id: int) -> int:
+    """Return a bot's owner or a webhook's creator. Other senders answer for themselves."""
+    webhook = connection.one("SELECT user_id FROM webhooks WHERE id = ?", (sender_id,))
+    user_id = int(webhook[0]) if webhook and webhook[0] else sender_id
+    bot = connection.one("SELECT owner_id FROM applications WHERE bot_id = ?", (user_id,))
+    return int(bot[0]) if bot else user_id
+
+
 def _user_file_bytes(connection: SqlConnection, user_id: int) -> int:
-    attached_bytes = _sum(connection, "size", "attachments WHERE user_id = ?", user_id)
-    pending_bytes = _sum(connection, _RESERVED_BYTES, "uploads u WHERE user_id = ?", user_id)
-    return attached_bytes + pending_bytes
+    person_id = _find_person(connection, user_id)
+    rows = connection.all(" UNION ".join(_SENDERS), [person_id] * len(_SENDERS))
+    sender_ids = [person_id, *(int(row[0]) for row in rows)]
+    sent, ids = connection.in_condition("user_id", sender_ids)
+    uploaded, _ = connection.in_condition("uploader_id", sender_ids)
+    attached_bytes = _sum(connection, "size", f"attachments WHERE {sent}", ids)
+    pending_bytes = _sum(connection, _RESERVED_BYTES, f"uploads u WHERE {sent}", ids)
+    asset_bytes = _sum(connection, "size", f"assets WHERE {uploaded}", ids)
+    return attached_bytes + pending_bytes + asset_bytes
 
 
 def _sum(connection: SqlConnection, expression: str, source: str, *parameters: Value) -> int:
@@ -123,9 +156,9 @@ class AttachmentQueries(BaseQueries):
         return await self._database.read(lambda c: _guild_file_bytes(c, guild_id))
 
     async def user_file_bytes(self, user_id: int) -> int:
-        """Return the total size of a user's attachments and begun uploads, in bytes.
+        """Return the size of the files and begun uploads of a person, their bots and webhooks.
 
-        Attachments that earlier versions stored do not count.
+        Files that earlier versions stored do not count.
         """
         return await self._database.read(lambda c: _user_file_bytes(c, user_id))
 

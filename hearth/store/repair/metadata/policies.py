@@ -226,6 +226,7 @@ POLICIES = {
     "kept_blobs": Policy("files of undoable deletions", template={}),
     "kept_titles": Policy("undoable title removals"),
     # Messages and files
+    "file_senders": Policy("records of who sent files"),
     "attachments": Policy(
         "attachments",
         "b.message_id IS NULL"

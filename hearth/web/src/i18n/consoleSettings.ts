@@ -41,7 +41,7 @@ export const consoleSettings = texts("consoleSettings", {
     "interactions.answer_seconds": { label: "Bot response timeout (seconds)" },
     "media.file_bytes": { label: "Max file size (MB)", hint: "0 turns off uploads. A proxy in front of Hearth must allow the same size." },
     "media.user_bytes_per_hour": { label: "Hourly upload limit per user (MB)", hint: "0 turns off uploads." },
-    "media.user_bytes": { label: "Storage per user (MB)", hint: "0 means no limit." },
+    "media.user_bytes": { label: "Storage per user (MB)", hint: "Leave empty for a quarter of the disk. 0 means no limit." },
     "media.guild_bytes": { label: "Storage per community (MB)", hint: "0 means no limit." },
     "media.allowed_types": { label: "Allowed file types", hint: "For example: image/*, .pdf. If empty, all are allowed." },
     "media.denied_types": { label: "Blocked file types", hint: "For example: .exe, .scr" },

@@ -74,9 +74,11 @@ export const refusals = texts("refusals", {
     "account deleted": "This account was deleted.",
     "read-only member": "You can message them once you can post in a community you share.",
     "disk full": "The server's disk is full. Tell the server operator.",
+    "file storage full": "The server has no room for this file. You can still send text. Tell the server operator.",
+    "file storage missing": "The server can't store files now. You can still send text. Tell the server operator.",
     "data unconfirmed": "This server's data is unconfirmed. Ask the server operator to run hearth admin confirm-data.",
     "guild quota": "This community has used up its file storage. Delete old files first.",
-    "user quota": "You have used up your file storage. Delete some of your files first.",
+    "user quota": "You have used up your file storage, which your bots and webhooks share. Delete some files, or ask the server operator for more.",
   },
   field: {
     AGE_RESTRICTED_SOURCE: "This comes from an age-restricted channel. Choose an age-restricted destination.",

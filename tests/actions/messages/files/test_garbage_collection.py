@@ -1,6 +1,8 @@
 """Garbage collection of unused blobs after a grace period."""
 
-from hearth.actions.messages.files.assets import store_blob
+import math
+
+from hearth.actions.messages.files.assets import as_chunks, store_blob
 from hearth.actions.messages.files.garbage_collection import (
     BLOB_GRACE_S,
     IMAGE_CACHE_TTL_S,
@@ -8,7 +10,7 @@ from hearth.actions.messages.files.garbage_collection import (
 )
 from hearth.runtime.maintenance import check_stores
 from tests.support.actions.app import ANN, GUILD, AppHarness
-from tests.support.actions.emojis import make, read_image
+from tests.support.actions.emojis import MOVING, make, read_image
 from tests.support.samples.images import still
 
 
@@ -54,6 +56,29 @@ async def test_unused_variants_are_deleted(app: AppHarness) -> None:
     app.clock.seconds += IMAGE_CACHE_TTL_S + 1
     await app.run_job(collect_blobs)
     assert await runtime.images.cache.size(key) is None
+
+
+async def test_resized_copies_go_with_their_original(app: AppHarness) -> None:
+    runtime = app.leader
+    cache = runtime.images.cache
+
+    async def cached() -> set[bytes]:
+        return {key async for batch in cache.iter_older_than(math.inf) for key in batch}
+
+    async def resize(emoji_id: str) -> None:
+        asset = await runtime.metadata.asset(f"emojis/{emoji_id}")
+        assert asset is not None
+        await runtime.images.make_variant(asset.blob, "webp", 16, animated=False)
+
+    await resize((await make(app))["id"])
+    kept = await cached()
+    doomed = await make(app, image=MOVING)
+    await resize(doomed["id"])
+    await cache.put(as_chunks(b"of an earlier version"), 100, under=bytes(32))
+    await app.call("delete_guild_emoji", ANN, guild_id=GUILD, emoji_id=int(doomed["id"]))
+    app.clock.seconds += BLOB_GRACE_S + 1
+    await app.run_job(collect_blobs)
+    assert await cached() == kept
 
 
 async def test_the_check_names_missing_blobs(app: AppHarness) -> None:

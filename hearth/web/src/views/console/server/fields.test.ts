@@ -8,6 +8,7 @@ const setting = (value: Value, secret = false): Setting => ({ value, default: va
 test("sizes are typed in megabytes, and doubtful numbers are refused", () => {
   const size = setting(100 << 20);
   expect(textOf("media.file_bytes", size)).toBe("100");
+  expect(valueOf("media.user_bytes", setting(null), "2")).toBe(2 << 20);
   expect(["0,5", " 2 ", "", "1,000", "ten", "1.000", "１ ０００", "٠٫٥"].map((typed) => valueOf("media.file_bytes", size, typed))).toEqual([1 << 19, 2 << 20, null, undefined, undefined, undefined, 1000 << 20, 1 << 19]);
 });
 

@@ -25,7 +25,7 @@ const MEGABYTE = 1 << 20;
 
 const unitOf = (name: Name) => (name.includes("_bytes") ? MEGABYTE : 1);
 
-export const isNumber = (name: Name, setting: Setting): boolean => typeof setting.default === "number" || /[._]port$/.test(name);
+export const isNumber = (name: Name, setting: Setting): boolean => typeof setting.default === "number" || /[._](port|bytes)$/.test(name);
 
 /** Return the text of a field. Sizes are in megabytes. */
 export function textOf(name: Name, { value, secret }: Setting): string {
