@@ -13,6 +13,7 @@ from msgspec import Meta, Struct, field
 from hearth.config.values import (
     AcmeDirectoryUrl,
     AgePublicKey,
+    Allowance,
     ApiKey,
     BackupUrl,
     Boolean,
@@ -545,7 +546,7 @@ class MediaConfig(Struct, frozen=True, kw_only=True):
     above 1 raises it.
     """
 
-    user_bytes: Bytes | None = None
+    user_bytes: Allowance | None = None
     """Maximum size of all files of one person, including those of their bots and webhooks. If it
     is not set, it is a quarter of the disk, or unlimited with a bucket. 0 means no limit. Deleted
     files do not count. People above the limit keep their files, but can't add any.

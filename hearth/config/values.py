@@ -199,6 +199,9 @@ NodeRoles = Annotated[
 ]
 Seconds = Annotated[float, Meta(gt=0, le=3600, description="seconds, above 0 and at most 3600")]
 Bytes = Annotated[int, Meta(ge=0, le=1 << 50, description="a whole number of bytes")]
+Allowance = Annotated[
+    int, Meta(ge=0, le=1 << 50, description="a whole number of bytes", examples=[10 << 30])
+]
 Kbps = Annotated[int, Meta(ge=0, le=100_000_000, description="a whole number of kbit/s")]
 Boolean = Annotated[bool, Meta(description="true or false")]
 WorkerCount = (

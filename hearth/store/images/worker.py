@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Any
 
 import msgspec
-from PIL import Image, ImageFile, ImageOps, ImageSequence
+from PIL import Image, ImageFile, ImageOps, ImageSequence, PngImagePlugin
 
 from hearth.core.messages.files.image_conversion import Crop
 from hearth.core.messages.files.image_processor import (
@@ -103,6 +103,8 @@ def main() -> None:
     signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
     Image.MAX_IMAGE_PIXELS = None  # `_open` has its own limit, and rejects instead of warning.
     ImageFile.LOAD_TRUNCATED_IMAGES = False
+    # A diagram's source can exceed Pillow's limit for one text.
+    PngImagePlugin.MAX_TEXT_CHUNK = PngImagePlugin.MAX_TEXT_MEMORY
     trim = load_malloc_trim()
     for line in sys.stdin:
         request = json.loads(line)

@@ -26,6 +26,7 @@ from tests.support.samples.images import GPS_IFD, data_uri, decode_image, still
 
 HERE = b"+12.3456+065.4321/"
 XMP = b"<x:xmpmeta>" + HERE + b"</x:xmpmeta>"
+UAS_LOG = bytes.fromhex("060e2b34020b01010e01030101000000")
 VIDEOS = {"mp4": "mpeg4", "mov": "mpeg4", "matroska": "mpeg4", "webm": "libvpx", "flv": "flv",
           "asf": "wmv2"}  # fmt: skip
 
@@ -89,6 +90,9 @@ def samples():
         "dashcam.mp4": box(b"ftyp", b"mp41")
         + box(b"mdat", box(b"free", b"GPS ", HERE))
         + box(b"moov", box(b"gps ", struct.pack(">4I", 0, 1, 20, 12 + len(HERE)))),
+        "a.wav": b"RIFF\0\0\0\0WAVEICMT" + len(HERE).to_bytes(4, "little") + HERE,
+        "a.avi": b"RIFF\0\0\0\0AVI " + HERE,
+        "a.ts": (b"G@\0\x10\0\0\1\xfc" + UAS_LOG + HERE).ljust(188),
         "a.mkv": video("matroska"),
         "live.webm": video("webm", live="1"),
     }
@@ -110,7 +114,7 @@ def test_other_content_stays():
     subtitled = with_track(b"sbtl", b"Turn on the GPS")
     assert strip("video", subtitled) == subtitled
     assert [file_type(text) for text in (b"The mdat box", b"MMORPG", b"Too wide")] == [None] * 3
-    assert not any(map(may_have_location, ("a.zip", "a.pdf", "a.wav")))
+    assert not any(map(may_have_location, ("a.zip", "a.pdf", "a.txt")))
 
 
 @pytest.mark.parametrize("tag", [GPS_IFD, 0x8769], ids=["gps", "exif"])

@@ -84,7 +84,7 @@ async def receive_upload(
 ) -> Upload:
     """Store an upload, and detect its type, dimensions and placeholder.
 
-    Metadata is stripped from photos and videos. Undecodable files are stored without a preview.
+    Metadata is stripped from media files. Undecodable files are stored without a preview.
     Rejects files that are too large, have a forbidden type, or exceed the user's hourly quota.
     `user_id` is None if the quota was already charged. `check` gets the size so far, while the file
     arrives and before it is stored. If it raises, nothing is stored.

@@ -81,7 +81,7 @@ async def create_attachments(scope: MessageScope, body: UploadsCreate) -> Upload
         if runtime.files.presigner is not None and await runtime.files.presigner.accepts_uploads()
         else None
     )
-    # Photos and videos pass through the server, so that their location never reaches the bucket.
+    # Media files pass through the server, so that their location never reaches the bucket.
     direct_files = [
         w for w in body.files if direct is not None and not may_have_location(w.filename)
     ]

@@ -1,12 +1,14 @@
 """Overwrites parts of a file without changing its length."""
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable, Iterator
 from mmap import mmap
 
 FileData = bytes | mmap
 
 Edit = tuple[int, int, bytes]
 """Start and end of metadata, and the bytes that replace them. Zeros fill the rest."""
+
+Span = tuple[int, int]
 
 
 class MalformedFileError(ValueError):
@@ -24,3 +26,15 @@ def apply_edits(data: FileData, edits: Iterable[Edit]) -> list[memoryview | byte
             parts += [view[reached:start], filler]
             reached = end
     return [*parts, view[reached:]]
+
+
+def span_edits(
+    data: FileData, spans: list[Span], find_edits: Callable[[bytes], Iterable[Edit]]
+) -> Iterator[Edit]:
+    """Edit content that is scattered over a file, as if it were in one piece."""
+    content = b"".join(data[start:end] for start, end in spans)
+    edited, offset = b"".join(apply_edits(content, find_edits(content))), 0
+    for start, end in spans if edited != content else ():
+        if (part := edited[offset : offset + end - start]) != data[start:end]:
+            yield start, end, part
+        offset += end - start

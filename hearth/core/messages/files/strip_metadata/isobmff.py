@@ -6,11 +6,11 @@ Sources: ISO 14496-12, ISO 23008-12, ISO 18181-2, the XMP specification (part 3)
 import re
 import struct
 from collections.abc import Iterator
-from itertools import islice, repeat
+from itertools import chain, islice, repeat
 from typing import NamedTuple
 
 from hearth.core.messages.files.images import sniff_image_type
-from hearth.core.messages.files.strip_metadata import embedded
+from hearth.core.messages.files.strip_metadata import embedded, mpeg, texts
 from hearth.core.messages.files.strip_metadata.edits import Edit, FileData, MalformedFileError
 
 MAX_DEPTH = 6
@@ -21,13 +21,18 @@ _CONTAINERS = frozenset({b"moov", b"trak", b"mdia", b"mpvd"})
 _REMOVED = frozenset({b"free", b"skip", b"sefd", b"Exif", b"xml ", b"brob", b"jumb", b"jbrd"})
 """Padding, where dashcams and editors leave metadata, Samsung's trailer, and JPEG XL's metadata."""
 
-_KEPT_USER_DATA = frozenset(b"name titl chpl kind tagc hnti hinf \xa9nam \xa9ART \xa9alb".split())
+_KEPT_USER_DATA = frozenset(b"name titl chpl kind tagc hnti hinf".split())
+_TEXT_USER_DATA = frozenset(b"\xa9nam \xa9ART \xa9alb \xa9gen \xa9cpy \xa9cmt \xa9des".split())
+
+_PICTURE_TYPES = (b"\0\0\0\x0d", b"\0\0\0\x0e")
+"""The types of a tag with a JPEG or PNG image."""
+
+_KEPT_KEY = re.compile(
+    rb"(com\.apple\.quicktime\.)?(title|artist|album|genre|copyright|comment|description|artwork)"
+)
 
 _PRIVATE_ITEM = re.compile(rb"[+-]\d{1,3}\.\d+[+-]\d{1,3}\.\d+|\d{4}-\d\d-\d\dT\d\d")
 """Coordinates or a time among the tags of a song."""
-
-_TELEMETRY = re.compile(rb"GPS ?[(:]|latitude ?:|G[PN](RMC|GGA),")
-"""Subtitles in which drones and dashcams log their position."""
 
 _PRIVATE_UUIDS = frozenset(
     {
@@ -60,6 +65,7 @@ def edits(data: FileData) -> Iterator[Edit]:
     """Clean a file. The title and cover of music stay."""
     root = _Box(b"", 0, 0, len(data))
     yield from _child_edits(data, root, 0, 0)
+    yield from mpeg.camcorder_edits(data)
     if sniff_image_type(data[:64]) is not None and not _find_box(
         data, root, b"mdat"
     ):  # A corrupt photo.
@@ -93,7 +99,9 @@ def _child_edits(data: FileData, parent: _Box, base: int, depth: int) -> Iterato
             for pos, size in _iter_table(data, box, 8, ">II"):
                 if data[pos + 4 : pos + 12] == b"freeGPS ":
                     yield pos + 8, pos + size, b""
-        elif name == b"meta" or name in _REMOVED:
+        elif name == b"meta":
+            yield from _keyed_tag_edits(data, box)
+        elif name in _REMOVED:
             yield from box.to_padding()
 
 
@@ -116,22 +124,56 @@ def _user_data_edits(data: FileData, parent: _Box) -> Iterator[Edit]:
         if box.name == b"meta" and b"mdta" not in data[box.start : box.start + 32]:
             tags = _find_box(data, box._replace(start=box.start + 4), b"ilst")
             for tag in _iter_boxes(data, tags.start, tags.end) if tags else ():
-                if tag.name != b"covr" and _PRIVATE_ITEM.search(data, tag.start, tag.end):
-                    yield from tag.to_padding()
+                yield from _tag_edits(data, tag)
+        elif box.name == b"meta":
+            yield from _keyed_tag_edits(data, box)
+        elif box.name in _TEXT_USER_DATA:
+            yield from texts.edits(data, box.start + 4, box.end)
         elif box.name not in _KEPT_USER_DATA:
             yield from box.to_padding()
+
+
+def _tag_edits(data: FileData, tag: _Box) -> Iterator[Edit]:
+    """Clean one of a song's tags."""
+    name = _find_box(data, tag, b"name")
+    if tag.name == b"covr" or data[tag.start + 8 : tag.start + 12] in _PICTURE_TYPES:
+        yield from embedded.attachment_edits(data, tag.start, tag.end)
+    elif _PRIVATE_ITEM.search(data, tag.start, tag.end) or (
+        name and texts.is_location_name(data[name.start : name.end])
+    ):
+        yield from tag.to_padding()
+    else:
+        yield from texts.edits(data, tag.start + 16, tag.end)
+
+
+def _keyed_tag_edits(data: FileData, meta: _Box) -> Iterator[Edit]:
+    """Keep only the titles of QuickTime's metadata, whose tags are numbered by a list of keys."""
+    has_version = data[meta.start + 4 : meta.start + 8] != b"hdlr"
+    inside = meta._replace(start=meta.start + 4 * has_version)
+    keys, tags = _find_box(data, inside, b"keys"), _find_box(data, inside, b"ilst")
+    names = _iter_boxes(data, keys.start + 8, keys.end) if keys else ()
+    kept = {
+        number.to_bytes(4)
+        for number, key in enumerate(names, 1)
+        if _KEPT_KEY.fullmatch(data, key.start, key.end)
+    }
+    if not kept or tags is None:
+        yield from meta.to_padding()
+        return
+    for tag in _iter_boxes(data, tags.start, tags.end):
+        yield from _tag_edits(data, tag) if tag.name in kept else tag.to_padding()
 
 
 def _telemetry_edits(data: FileData, movie: _Box, track: _Box, base: int) -> Iterator[Edit]:
     """Clean a track in which an action camera, a drone or a phone logs its sensors."""
     handler = _find_box(data, track, b"mdia", b"hdlr")
     kind = data[handler.start + 8 : handler.start + 12] if handler else b""
-    if kind in (b"text", b"sbtl"):
-        for start, end in _iter_samples(data, track, base):
-            if _TELEMETRY.search(data, start, end):
-                yield start, end, b""
+    samples = chain(_iter_samples(data, track, base), _iter_fragment_samples(data, movie, track))
+    if kind in (b"text", b"sbtl", b"subt"):
+        for start, end in samples:
+            yield from texts.edits(data, start + 2, end)  # A length precedes the text.
     elif kind in (b"meta", b"camm") and data[8:12] != b"crx ":  # CR3 has its white balance there.
-        yield from ((start, end, b"") for start, end in _iter_samples(data, track, base))
+        yield from ((start, end, b"") for start, end in samples)
         if not _find_box(data, movie, b"mvex"):  # Fragments would refer to a missing track.
             yield from track.to_padding()
 
@@ -152,6 +194,57 @@ def _iter_samples(data: FileData, track: _Box, base: int) -> Iterator[tuple[int,
         for (size,) in islice(sizes, count):
             yield pos, pos + size
             pos += size
+
+
+def _iter_fragment_samples(data: FileData, movie: _Box, track: _Box) -> Iterator[tuple[int, int]]:
+    """Yield start and end of a track's samples in the fragments that follow the movie."""
+    header, extension = _find_box(data, track, b"tkhd"), _find_box(data, movie, b"mvex")
+    if header is None or extension is None:
+        return
+    id_at = header.start + (20 if data[header.start : header.start + 1] == b"\1" else 12)
+    track_id = data[id_at : id_at + 4]
+    default_size = 0
+    for box in _iter_boxes(data, extension.start, extension.end):
+        if box.name == b"trex" and data[box.start + 4 : box.start + 8] == track_id:
+            default_size = int.from_bytes(data[box.start + 16 : box.start + 20])
+    for fragment in _iter_boxes(data, movie.end, len(data)):
+        for part in (
+            _iter_boxes(data, fragment.start, fragment.end) if fragment.name == b"moof" else ()
+        ):
+            defaults = _find_box(data, part, b"tfhd") if part.name == b"traf" else None
+            if defaults and data[defaults.start + 4 : defaults.start + 8] == track_id:
+                fields, _ = _read_fields(data, defaults, {1: 8, 2: 4, 8: 4, 0x10: 4})
+                base, size = fields.get(1, fragment.header), fields.get(0x10, default_size)
+                yield from _iter_runs(data, part, base, size)
+
+
+def _iter_runs(data: FileData, part: _Box, base: int, size: int) -> Iterator[tuple[int, int]]:
+    """Yield the samples of a track fragment. `size` is that of samples which name none."""
+    pos = base
+    for run in _iter_boxes(data, part.start, part.end):
+        if run.name != b"trun":
+            continue
+        fields, row = _read_fields(data, run, {1: 4, 4: 4})
+        pos = base + fields[1] if 1 in fields else pos
+        columns = int.from_bytes(data[run.start + 2 : run.start + 3]) & 15
+        for _ in range(min(int.from_bytes(data[run.start + 4 : run.start + 8]), len(data))):
+            size_at = row + 4 * (columns & 1)
+            end = pos + (int.from_bytes(data[size_at : size_at + 4]) if columns & 2 else size)
+            if row > run.end or pos >= len(data):
+                break
+            yield pos, end
+            pos, row = end, row + 4 * columns.bit_count()
+
+
+def _read_fields(data: FileData, box: _Box, sizes: dict[int, int]) -> tuple[dict[int, int], int]:
+    """Return a fragment box's optional fields by the flags that announce them, and their end."""
+    flags, pos = int.from_bytes(data[box.start : box.start + 4]), box.start + 8
+    fields: dict[int, int] = {}
+    for flag, size in sizes.items():
+        if flags & flag:
+            fields[flag] = int.from_bytes(data[pos : pos + size])
+            pos += size
+    return fields, pos
 
 
 def _iter_table(data: FileData, box: _Box, skip: int, row: str) -> Iterator[tuple[int, ...]]:

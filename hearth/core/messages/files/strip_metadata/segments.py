@@ -1,7 +1,7 @@
 """Strips metadata from PNG, JPEG, GIF and WebP files by copying only their image segments.
 
-Pixels, color profiles and animation are preserved. Of the metadata, only the orientation is kept,
-so that photos stay upright. Trailing data is dropped, except for an HDR gain map.
+Pixels, color profiles and animation are preserved, and so are the orientation, a JPEG's clipping
+paths and panorama, and what editors store in a PNG. Of trailing data, only a gain map stays.
 
 Like a decoder, this module skips stray bytes instead of raising. A file with an image signature but
 no pixels is kept up to the first trace of metadata.
@@ -14,8 +14,10 @@ import struct
 import zlib
 from collections.abc import Callable, Iterable, Iterator
 from enum import Enum
+from itertools import islice
 
-from hearth.core.messages.files.strip_metadata.edits import FileData, MalformedFileError
+from hearth.core.messages.files.strip_metadata import texts
+from hearth.core.messages.files.strip_metadata.edits import Edit, FileData, MalformedFileError
 from hearth.core.messages.files.strip_metadata.gain_maps import gain_map_header, primary_header
 
 MAX_EXTRA_IMAGES = 4
@@ -40,8 +42,37 @@ _PNG_KEPT = frozenset(
     b"IHDR PLTE IDAT IEND tRNS gAMA cHRM sRGB iCCP cICP mDCV cLLI sBIT bKGD pHYs"
     b" acTL fcTL fdAT".split()
 )
+_PNG_PRIVATE = frozenset(b"eXIf exIf zxIf tXMP tIME caBX dSIG iDOT meTa".split())
+"""Metadata, and chunks that are wrong once others are gone."""
+
+_PNG_TEXTS = (b"tEXt", b"zTXt", b"iTXt")
+_PNG_PRIVATE_KEYWORD = re.compile(
+    rb"XML:|Raw profile|(exif|xmp|iptc|date|photoshop|tiff)(:|$)|(create|modify)-date"
+    rb"|(Author|Creation Time|Source|Make|Model)$",
+    re.IGNORECASE,
+)
+_PNG_PROSE = (b"comment", b"description", b"title")
+
+MAX_PROSE_BYTES = 1 << 20
+
 _WEBP_KEPT = frozenset({b"VP8 ", b"VP8L", b"VP8X", b"ALPH", b"ANIM", b"ANMF", b"ICCP"})
-_GIF_LOOPS = frozenset({b"NETSCAPE2.0", b"ANIMEXTS1.0"})
+_GIF_KEPT = frozenset({b"NETSCAPE2.0", b"ANIMEXTS1.0", b"ICCRGBG1012"})
+
+_PHOTOSHOP = b"Photoshop 3.0\0"
+_PATH_RESOURCES = range(2000, 3000)
+"""Saved paths, and the name of the clipping path."""
+
+_XMP = b"http://ns.adobe.com/xap/1.0/\0"
+_PANORAMA_FIELD = re.compile(
+    rb"GPano:(ProjectionType|UsePanoramaViewer|(?:Cropped|FullPano|InitialView|Pose)\w{1,40})"
+    rb"(?:=[\"']|>)([\w.+-]{1,40})"
+)
+_PANORAMA = (
+    b'<x:xmpmeta xmlns:x="adobe:ns:meta/">'
+    b'<rdf:RDF xmlns:rdf="http://www.w3.org/1999/02/22-rdf-syntax-ns#">'
+    b'<rdf:Description xmlns:GPano="http://ns.google.com/photos/1.0/panorama/"%s/>'
+    b"</rdf:RDF></x:xmpmeta>"
+)
 
 _TRACE = re.compile(
     rb"Exif\0\0|eXIf(?:II|MM)|EXIF.{4}(?:Exif|II|MM)|<\?xpacket begin|<x:xmpmeta", re.DOTALL
@@ -79,12 +110,45 @@ def _png_segments(data: FileData) -> Iterator[Segment]:
                 exif = b""
             yield start, end, PIXELS
         else:
-            yield start, end, KEEP if name in _PNG_KEPT else DROP
+            yield start, end, KEEP if _keeps_png_chunk(data, start, end) else DROP
 
 
-def _png_chunks(data: FileData) -> Iterator[tuple[int, int, bytes]]:
+def png_edits(data: FileData, start: int) -> Iterator[Edit]:
+    """Turn the private chunks of a PNG image inside another file into padding."""
+    for pos, end, _ in _png_chunks(data, start):
+        if end <= len(data) and not _keeps_png_chunk(data, pos, end):
+            padding = b"paDd" + bytes(end - pos - 12)
+            yield pos + 4, end, padding + zlib.crc32(padding).to_bytes(4)
+
+
+def _keeps_png_chunk(data: FileData, start: int, end: int) -> bool:
+    """Return whether a chunk is part of the image, or an editor's data such as a diagram."""
+    name = data[start + 4 : start + 8]
+    if name in _PNG_KEPT:
+        return True
+    chunk = data[start + 4 : end - 4]
+    is_intact = zlib.crc32(chunk).to_bytes(4) == data[end - 4 : end]
+    if name in _PNG_PRIVATE or not is_intact or _TRACE.search(chunk):
+        return False
+    if name not in _PNG_TEXTS:
+        return True
+    keyword, _, text = chunk[4:].partition(b"\0")
+    if _PNG_PRIVATE_KEYWORD.match(keyword) or texts.is_location_name(keyword):
+        return False
+    if keyword.lower() not in _PNG_PROSE:
+        return True
+    if name == b"zTXt" or (name == b"iTXt" and text.startswith(b"\1")):
+        packed = text[1:] if name == b"zTXt" else text[2:].split(b"\0", 2)[-1]
+        try:
+            text = zlib.decompressobj().decompress(packed, MAX_PROSE_BYTES)
+        except zlib.error:
+            return False
+    return texts.mask(text) == text
+
+
+def _png_chunks(data: FileData, start: int = 0) -> Iterator[tuple[int, int, bytes]]:
     """Yield the start, end and name of each chunk, up to the last one or the first damage."""
-    pos = 8
+    pos = start + 8
     while (name := data[pos + 4 : pos + 8]).isalpha():
         end = pos + 12 + int.from_bytes(data[pos : pos + 4])
         yield pos, end, name
@@ -164,6 +228,10 @@ def _jpeg_segments(data: FileData, start: int) -> Iterator[Segment]:
             yield pos, end, PIXELS
         elif marker == 0xE1 and data[pos + 4 : pos + 10] == b"Exif\0\0":
             yield pos, end, _jpeg_exif_segment(_minimal_exif(data[pos + 10 : end]))
+        elif marker == 0xED and (paths := _jpeg_paths(data[pos + 4 : end])):
+            yield pos, end, _jpeg_segment(marker, paths)
+        elif marker == 0xE1 and (panorama := _jpeg_panorama(data[pos + 4 : end])):
+            yield pos, end, _jpeg_segment(marker, panorama)
         else:
             yield (
                 pos,
@@ -176,7 +244,34 @@ def _jpeg_segments(data: FileData, start: int) -> Iterator[Segment]:
 
 
 def _jpeg_exif_segment(exif: bytes) -> bytes:
-    return b"\xff\xe1" + (len(exif) + 8).to_bytes(2) + b"Exif\0\0" + exif if exif else b""
+    return _jpeg_segment(0xE1, b"Exif\0\0" + exif) if exif else b""
+
+
+def _jpeg_segment(marker: int, content: bytes) -> bytes:
+    return bytes((0xFF, marker)) + (len(content) + 2).to_bytes(2) + content
+
+
+def _jpeg_paths(content: bytes) -> bytes:
+    """Return a Photoshop segment with only its paths, or nothing if it has none."""
+    paths, pos = b"", len(_PHOTOSHOP)
+    while content.startswith(_PHOTOSHOP) and content.startswith(b"8BIM", pos):
+        size_at = pos + 8 + (int.from_bytes(content[pos + 6 : pos + 7]) & ~1)
+        size = int.from_bytes(content[size_at : size_at + 4])
+        end = size_at + 4 + size + size % 2
+        if int.from_bytes(content[pos + 4 : pos + 6]) in _PATH_RESOURCES and end <= len(content):
+            paths += content[pos:end]
+        pos = end
+    return paths and _PHOTOSHOP + paths
+
+
+def _jpeg_panorama(content: bytes) -> bytes:
+    """Return an XMP segment with only the projection of a 360° photo, or nothing."""
+    fields = dict(_PANORAMA_FIELD.findall(content))
+    # A gain map gets its own XMP segment, and readers use only one.
+    if not content.startswith(_XMP) or not fields or b"hdrgm:" in content:
+        return b""
+    attributes = b"".join(b' GPano:%s="%s"' % field for field in islice(fields.items(), 32))
+    return _XMP + _PANORAMA % attributes
 
 
 def _is_essential_jpeg_segment(marker: int, begin: bytes) -> bool:
@@ -213,8 +308,8 @@ def _gif_segments(data: FileData) -> Iterator[Segment]:
             yield start, pos, PIXELS
         else:
             pos = _blocks_end(data, start + 2)
-            loops = data[start + 1] == 0xFF and data[start + 3 : start + 14] in _GIF_LOOPS
-            yield start, pos, KEEP if loops or data[start + 1] == 0xF9 else DROP
+            is_kept = data[start + 1] == 0xFF and data[start + 3 : start + 14] in _GIF_KEPT
+            yield start, pos, KEEP if is_kept or data[start + 1] == 0xF9 else DROP
 
 
 _GIF_BLOCK = re.compile(rb"[\x21\x2c\x3b]")
