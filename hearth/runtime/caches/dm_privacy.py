@@ -21,8 +21,15 @@ class DmPrivacyCache:
         self._metadata, self._cached = metadata, cached
         self._unrestricted = BoundedDict[int, None](MAX_ENTRIES)
         self._reads = FreshReads()
-        self.shared_guild_ids = BoundedDict[tuple[int, int], int](MAX_ENTRIES)
-        """For two users, a guild that they shared when last checked. They may have left it."""
+        self._shared = BoundedDict[frozenset[int], int | None](MAX_ENTRIES)
+
+    def last_shared_guild_id(self, user_id: int, other_id: int) -> int | None:
+        """Return a guild that two users shared when last checked. They may have left it since."""
+        return self._shared.get(frozenset((user_id, other_id)))
+
+    def remember_shared_guild(self, user_id: int, other_id: int, guild_id: int | None) -> None:
+        """Record a guild that two users share, or that there is none."""
+        self._shared[frozenset((user_id, other_id))] = guild_id
 
     async def restricted_guilds(self, user_id: int) -> set[int] | None:
         """Return the guilds from which a user takes no DMs, or None if they restrict nothing."""

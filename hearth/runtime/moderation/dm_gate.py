@@ -40,19 +40,19 @@ async def dm_error(scope: GuildScope, user_id: int, operation_name: str) -> ApiE
     unpins = operation_name in _UNPINS
     if not unpins and (other.is_deleted or await _blocks(runtime, user_id, other_id)):
         return await dm_denied_error(runtime, user, other)
-    is_in_call = operation_name == "request_call_state" and user_id in snapshot.voice_states
-    # This comes before the other user's block, which the different error would reveal.
-    if not unpins and not is_in_call and await _are_strangers(runtime, user, other):
-        return await dm_denied_error(runtime, user, other)
     is_reaction = operation_name == "add_my_message_reaction"
     refusal = REACTION_BLOCKED if is_reaction else CANNOT_MESSAGE_USER
     if await _blocks(runtime, other_id, user_id) or (
         user.bot and await _shares_block(runtime, user_id, other_id)
     ):
+        if await _are_strangers(runtime, user, other):  # A different error would reveal the block.
+            return await dm_denied_error(runtime, user, other)
         return ApiError(refusal)
-    if is_in_call:
+    if operation_name == "request_call_state" and user_id in snapshot.voice_states:
         return None  # Only a block ends a call, so its participants can still mute themselves.
     if scope.token_in_path or (operation_name in _FOLLOW_UPS and not _has_only_greetings(snapshot)):
+        if not unpins and await _are_strangers(runtime, user, other):
+            return await dm_denied_error(runtime, user, other)
         if await _is_restricted(runtime, user, other):
             return ApiError(refusal)
     elif not await can_send_dm(runtime, user, other, scope.aggregate.id):
@@ -127,24 +127,24 @@ async def _are_strangers(runtime: Runtime, user: User, other: User) -> bool:
         return False
     if await runtime.relationships.get_type(other.id, user.id) == RelationshipType.FRIEND:
         return False
-    pair = min(user.id, other.id), max(user.id, other.id)
-    known = runtime.dm_privacy.shared_guild_ids
+    known_id = runtime.dm_privacy.last_shared_guild_id(user.id, other.id)
     # Most DMs need no query, because the guild that the two shared last time is in memory.
-    aggregate = runtime.aggregates.get(known.get(pair, 0))
+    aggregate = runtime.aggregates.get(known_id or 0)
     snapshot = aggregate and aggregate.snapshot
     if snapshot and user.id in snapshot.members and other.id in snapshot.members:
         return False
     try:
-        shared = await runtime.metadata.shared_guilds(user.id, other.id, runtime.wall_ms())
+        return not await _load_shared_guilds(runtime, user.id, other.id)
     except DatabaseUnavailableError:
-        if snapshot or pair not in known:
+        if snapshot or known_id is None:
             raise
         return False  # A conversation outlasts an outage, during which nobody can leave.
-    if shared:
-        known[pair] = min(shared)
-    else:
-        known.pop(pair, None)
-    return not shared
+
+
+async def _load_shared_guilds(runtime: Runtime, user_id: int, other_id: int) -> dict[int, bool]:
+    shared = await runtime.metadata.shared_guilds(user_id, other_id, runtime.wall_ms())
+    runtime.dm_privacy.remember_shared_guild(user_id, other_id, min(shared, default=None))
+    return shared
 
 
 async def _is_restricted(runtime: Runtime, sender: User, recipient: User) -> bool:
@@ -166,7 +166,7 @@ async def _has_shared_guild(runtime: Runtime, sender: User, recipient: User) -> 
     """Return whether a shared guild allows a DM. Bots and moderators are always reachable."""
     now = runtime.wall_ms()
     guilds, settings = await asyncio.gather(
-        runtime.metadata.shared_guilds(sender.id, recipient.id, now),
+        _load_shared_guilds(runtime, sender.id, recipient.id),
         load_user_settings(runtime, recipient.id),
     )
     for guild_id in settings.restricted_guilds or ():

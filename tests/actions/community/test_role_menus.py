@@ -8,6 +8,7 @@ import pytest
 from hearth.core import errors
 from hearth.core.permissions import P
 from hearth.runtime.follow_ups import drain_outbox
+from tests.support.actions.accounts import operate
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
 from tests.support.actions.onboarding import call_in_guild, get_member, set_mod_permissions
 from tests.support.actions.sanctions import sanction, set_member
@@ -134,6 +135,7 @@ async def test_a_plain_click_toggles_once_for_each_key(app: AppHarness) -> None:
         ("deleted", "role_unknown"),
         ("demoted", "author_not_allowed"),
         ("held", "author_not_allowed"),
+        ("suspended", "author_not_allowed"),
         ("left", "author_left"),
     ],
 )
@@ -157,6 +159,8 @@ async def test_each_pick_checks_the_rule(app: AppHarness, change: str, problem: 
             await set_mod_permissions(app, 0)
         case "held":
             await set_member(app, CAT, holds=2)
+        case "suspended":
+            await operate(app, "suspend_user", {"user": "cat"})
         case _:
             await call_in_guild(app, "leave_guild", CAT)
     is_author = problem.startswith("author")
