@@ -213,8 +213,10 @@ async def _revoke_paused(runtime: Runtime, user_id: int, *, all_invites: bool) -
         snapshot = (await runtime.load_aggregate(invite.guild_id, members=[user_id])).snapshot
         if all_invites or (snapshot and await is_invite_paused(runtime, snapshot, invite)):
             await revoke_invite(runtime, invite)
+    # The public archive would show a suspended creator's posts again if their webhook stayed.
+    is_suspended = await runtime.sanctions.is_suspended(user_id)
     for webhook in await runtime.metadata.list_webhooks_by_user(user_id):
-        if not webhook.outlives_creator:
+        if not webhook.outlives_creator and not is_suspended:
             continue  # It stays paused, and its other readers' tokens keep working.
         snapshot = (await runtime.load_aggregate(webhook.guild_id, members=[user_id])).snapshot
         if snapshot and await is_webhook_paused(runtime, snapshot, webhook):

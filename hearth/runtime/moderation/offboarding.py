@@ -119,7 +119,8 @@ async def _find_demoted(
     runtime: Runtime, before: Snapshot, save: Sequence[Entity], delete: Sequence[Entity]
 ) -> set[int]:
     """Return the users whom a commit demotes. Of a role's members, only those that matter."""
-    if not any(isinstance(entity, Member | Role | Guild) for entity in (*save, *delete)):
+    is_relevant = any(isinstance(entity, Member | Role | Guild) for entity in (*save, *delete))
+    if not is_relevant or before.guild is None:
         return set()
     changed: dict[int, Member | None] = {m.user_id: m for m in save if isinstance(m, Member)}
     changed |= {m.user_id: None for m in delete if isinstance(m, Member)}

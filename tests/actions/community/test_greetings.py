@@ -296,8 +296,8 @@ async def test_a_dm_leaks_no_access_in_either_direction(app: AppHarness) -> None
         on["emoji_name"] = "👍"
         await app.expect_error(CANNOT_MESSAGE_USER, "add_my_message_reaction", who, **on)
     assert await app.leader.metadata.presence_watchers(ANN) == [EVE]
-    # A conversation that somebody chose to begin lasts, like any other.
-    await app.call("create_message", ANN, hi, channel_id=int(answered["channel_id"]))
+    at = {"channel_id": int(answered["channel_id"])}
+    await app.expect_error(CANNOT_MESSAGE_USER, "create_message", ANN, hi, **at)
 
 
 async def test_dms_are_limited(app: AppHarness, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -34,7 +34,7 @@ async def test_a_join_sees_only_the_facts_of_its_user_and_guild(
     assert (own.departure, own.earlier_source, own.audit_entries) == (departure, source, [entry])
     for guild_id, user_id in ((OTHER.id, DAN.id), (GUILD, EVE.id)):
         facts = await populated.load_join_facts(guild_id, user_id, 9)
-        assert not (facts.is_banned or facts.departure or facts.earlier_source)
+        assert (facts.is_banned, facts.departure, facts.earlier_source) == (False, None, None)
         assert not facts.audit_entries
     assert (await populated.load_join_facts(GUILD, EVE.id, 9)).settings is None
 
