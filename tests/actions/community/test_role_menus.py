@@ -4,12 +4,18 @@ import asyncio
 from typing import Any
 
 import pytest
+from msgspec.structs import replace
 
+from hearth.actions.messages.role_picks import RolePick, pick_menu_role
 from hearth.core import errors
+from hearth.core.community.role_offers import self_assignable_roles
+from hearth.core.operations import Principal
 from hearth.core.permissions import P
+from hearth.runtime.dispatch import dispatch
 from hearth.runtime.follow_ups import drain_outbox
 from tests.support.actions.accounts import operate
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
+from tests.support.actions.oauth import APP, add_bot, create_application
 from tests.support.actions.onboarding import call_in_guild, get_member, set_mod_permissions
 from tests.support.actions.sanctions import sanction, set_member
 from tests.support.actions.undo import create_role, send_message, undo
@@ -367,3 +373,81 @@ async def test_a_hidden_channel_leaks_no_menu(app: AppHarness) -> None:
     await app.expect_error(errors.UNKNOWN_MESSAGE, "delete_role_menu", BOB, **at)
     menu.at = {"channel_id": HIDDEN, "message_id": secret}
     await menu.reject(errors.MISSING_ACCESS, menu.red)
+
+
+async def test_a_bots_role_is_never_offered(app: AppHarness) -> None:
+    menu = await create_menu(app, "buttons")
+    await create_application(app)
+    await add_bot(app, ANN, P.STREAM)
+    snapshot = await app.snapshot()
+    (role_id,) = snapshot.members[APP].roles
+    assert role_id not in self_assignable_roles(snapshot)
+    app.take_events()
+    body = menu.body(options=[{"role_id": role_id}])
+    error = await app.expect_error(errors.INVALID_FORM, "put_role_menu", ANN, body, **menu.at)
+    assert "ROLE_UNKNOWN" in str(error.body)
+
+
+async def test_a_role_may_open_a_private_channel(menu: Menu) -> None:
+    body, at = {"type": 0, "allow": P.VIEW_CHANNEL}, {"overwrite_id": menu.red}
+    await menu.app.call("set_channel_permission_overwrite", ANN, body, channel_id=HIDDEN, **at)
+    await menu.pick(menu.red)
+    assert await menu.roles() == {menu.red}
+
+
+async def test_single_select_touches_only_what_the_menu_may_give(menu: Menu) -> None:
+    app = menu.app
+    await menu.save(single_select=True)
+    await call_in_guild(app, "add_guild_member_role", user_id=BOB, role_id=menu.blue)
+    await menu.pick(menu.red, on=False)
+    assert await menu.roles() == {menu.blue}
+    promotion = {"permissions": P.KICK_MEMBERS}
+    await call_in_guild(app, "update_guild_role", ANN, promotion, role_id=menu.blue)
+    await menu.pick(menu.red)
+    assert await menu.roles() == {menu.red, menu.blue}
+
+
+async def test_a_pick_that_waited_for_the_lock_checks_the_menu_again(app: AppHarness) -> None:
+    menu = await create_menu(app, "buttons")
+    await menu.save(options=[{"role_id": menu.red}])
+    bob = Principal(kind="user", user_id=BOB)
+    for role_id in (menu.blue, menu.red):
+        pick = RolePick(role_id, is_wanted=True)
+        with pytest.raises(errors.ApiError) as caught:
+            await dispatch(app.entry, pick_menu_role, bob, menu.at, pick)
+        assert caught.value.error is errors.ROLE_UNAVAILABLE
+        if role_id == menu.blue:
+            await call_in_guild(app, "delete_role_menu", message_id=menu.id)
+
+
+async def test_a_menu_with_reactions_has_no_buttons(app: AppHarness) -> None:
+    menu = await create_menu(app, "reactions")
+    await app.expect_error(errors.ROLE_UNAVAILABLE, "create_interaction", BOB, menu.click(menu.red))
+
+
+async def test_a_menu_needs_a_second_factor_if_the_guild_says_so(app: AppHarness) -> None:
+    menu = await create_menu(app, "buttons")
+    aggregate = await app.leader.load_aggregate(GUILD)
+    guild = replace((await app.snapshot()).required_guild, mfa_level=1)
+    async with aggregate.call_state.lock:
+        await app.leader.commit(aggregate, [guild], (), ())
+    await app.expect_error(errors.MFA_NEEDED, "put_role_menu", CAT, menu.body(), **menu.at)
+
+
+async def test_a_menu_with_a_deleted_role_can_be_deleted_once(app: AppHarness) -> None:
+    menu = await create_menu(app, "buttons")
+    await set_mod_permissions(app, P.MANAGE_ROLES)
+    await call_in_guild(app, "delete_guild_role", role_id=menu.red)
+    at = {"guild_id": GUILD, "message_id": menu.id}
+    await app.call("delete_role_menu", CAT, None, **at)
+    app.take_events()
+    await app.expect_error(errors.UNKNOWN_MESSAGE, "delete_role_menu", CAT, None, **at)
+
+
+async def test_a_thread_takes_no_menu(app: AppHarness) -> None:
+    menu = await create_menu(app, "buttons")
+    thread = await app.call("create_thread", CAT, {"name": "t", "type": 11}, channel_id=TEXT)
+    thread_id = int(thread["id"])
+    at = {"channel_id": thread_id, "message_id": await send_message(app, CAT, "Pick", thread_id)}
+    app.take_events()
+    await app.expect_error(errors.WRONG_CHANNEL_TYPE, "put_role_menu", CAT, menu.body(), **at)

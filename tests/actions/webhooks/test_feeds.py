@@ -361,11 +361,11 @@ async def test_the_role_is_mentioned_only_while_the_creator_may(env: FeedEnv) ->
     await set_mod_permissions(app, P.MANAGE_WEBHOOKS | P.MENTION_EVERYONE)
     feed_id = await env.add(CAT, role_id=MODS)
     assert await mentions("a") == [str(MODS)]
-    await set_mod_permissions(app, 0)
+    await set_mod_permissions(app, P.MANAGE_WEBHOOKS)
     assert await mentions("b") == []
-    await app.call("leave_guild", CAT, guild_id=GUILD)
-    assert await mentions("c") == []
     assert (await env.listed())["mention_denied"]
+    await app.call("leave_guild", CAT, guild_id=GUILD)
+    assert (await env.listed())["paused"]
     await app.call("update_feed", ANN, {"role_id": MODS}, webhook_id=feed_id)
     assert await mentions("d") == [str(MODS)]
     await app.call("delete_guild_role", ANN, guild_id=GUILD, role_id=MODS)

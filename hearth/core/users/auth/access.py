@@ -138,7 +138,7 @@ _ROWS = {
     Access.BOT_TOKEN:           ". . . . . . . R . P X",
     Access.CLIENT_SECRET:       ". . . . . . . R P P X",
     Access.INTERACTIONS_URL:    ". . . . . . . R . P X",
-    Access.WEBHOOK:             ". . . . . . . . . P .",
+    Access.WEBHOOK:             ". . . . . . . . . P E",
     Access.INVITE:              ". . . . . . . . . P C",
     Access.INSTALLED_BOT:       ". . . . . . . . . . .",
     Access.SIGNED_URL:          ". . . . . . . . . . .",
