@@ -1,6 +1,6 @@
 # All tools live in .venv. The stamp files in it record what is installed.
 .DEFAULT_GOAL := help
-.PHONY: help setup setup-dev serve demo demo-cluster quick test test-slow test-rotation format check bench screens tables translations docs dist wheel soak chaos coverage mutate lock lock-debian
+.PHONY: help setup setup-dev serve demo demo-cluster quick test test-slow format check bench screens tables translations docs dist wheel soak chaos coverage mutate lock lock-debian
 
 PYTHON ?=
 ARGS ?=
@@ -101,10 +101,6 @@ test-slow: $(DEV) $(WEB)
 	@$(if $(findstring packages,$(or $(SUBJECT)$(ARGS)$(PART:heavy=),packages)),packaging/test-image.sh || true)
 	@$(BIN)/pytest -q --tier=slow --retry-alone $(SUBJECT:%=--subject=%) $(SHARD:%=--shard=%) \
 		$(PART:%=--part=%) $(FROM:%=--from-file=%) $(OPTIONS) $(or $(ARGS),-n 3)
-
-# An earlier name, which scripts may still use.
-test-rotation:
-	@$(MAKE) --no-print-directory test-slow PART=heavy
 
 quick: $(DEV) $(if $(findstring tests/e2e,$(ARGS)),$(WEB))
 	@$(BIN)/pytest -q $(or $(ARGS),--tier=fast tests/unit tests/actions --ignore=tests/unit/tooling/test_web_client.py)

@@ -117,7 +117,6 @@ from hearth.core.users.events import (
     VoiceRemoteSignal,
 )
 from hearth.core.users.models import Application, Credential, ReadState, Token, User
-from hearth.core.users.presence import Presence
 from hearth.core.users.relationships import Relationship, UserNote
 from hearth.core.users.settings import DismissedMention, NotificationSettings, PinAck, UserSetting
 from hearth.core.voice.models import Call, StageInstance, VoiceChannel, VoiceState
@@ -133,7 +132,7 @@ from hearth.core.wire_names import WIRE_NAMES, get_wire_name, wire_name
 class AggregateLoaded(Struct, frozen=True, gc=False, array_like=True):
     """The state in which the leader loaded an aggregate. It precedes that aggregate's commits.
 
-    It is sent alone in a commit with aggregate ID 0, which older workers ignore.
+    It is sent alone in a commit with aggregate ID 0.
     """
 
     key: int
@@ -156,7 +155,6 @@ Entity = (
     | Role
     | Member
     | User
-    | Presence  # Only older leaders send it, and it is ignored.
     | Credential
     | Token
     | TokenUse

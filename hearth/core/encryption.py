@@ -76,11 +76,9 @@ def _apply_legacy_keystream(key: bytes, purpose: str, nonce: bytes, text: bytes)
     return (int.from_bytes(text) ^ int.from_bytes(stream[:size])).to_bytes(size)
 
 
-def seal_ticket(
-    key: bytes, purpose: str, plaintext: bytes, nonce: bytes, *, legacy: bool = False
-) -> str:
+def seal_ticket(key: bytes, purpose: str, plaintext: bytes, nonce: bytes) -> str:
     """Return the result of `seal` as text for JSON and URLs."""
-    sealed = seal(key, purpose, plaintext, nonce, legacy=legacy)
+    sealed = seal(key, purpose, plaintext, nonce)
     return base64.urlsafe_b64encode(sealed).rstrip(b"=").decode()
 
 

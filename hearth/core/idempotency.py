@@ -11,7 +11,7 @@ KEY_HEADER = "Idempotency-Key"
 KEY_PATTERN = "^[!-~]{1,255}$"
 
 KEY_PARAM = "idempotency_key"
-"""The parameter that carries the header to the leader. Older leaders ignore it."""
+"""The parameter that carries the header to the leader."""
 
 NO_REPLAY_HEADER = "X-Hearth-No-Replay"
 NO_REPLAY_PARAM = "no_replay"

@@ -6,13 +6,12 @@
 """
 
 import asyncio
-import json
 import logging
 import zlib
 from collections.abc import Callable, Iterable, Sequence, Set
 from contextlib import suppress
 from itertools import islice
-from typing import Any, TypeVar, cast
+from typing import TypeVar
 from weakref import WeakValueDictionary
 
 import msgspec
@@ -53,7 +52,7 @@ REPORT_INTERVAL_S = 0.1
 """How often a leader adds its busy users' requests to their totals."""
 
 _SAVED_AT = "saved_at"
-"""The name of a row that holds the time of a save. Earlier versions skip unknown names."""
+"""The name of a row that holds the time of a save."""
 
 _encode = msgspec.msgpack.encode
 _decode_rows = msgspec.msgpack.Decoder(list[tuple[str, CounterKey, CounterValue]]).decode
@@ -286,18 +285,6 @@ class PartitionCounters:
         ends = max((count.ends for _, _, count in rows), default=wall)
         rows.append((_SAVED_AT, 0, CounterValue(0, wall)))
         return CacheEntry(b"%d" % partition, _encode(rows), ends - wall)
-
-
-async def adopt_legacy_counts(
-    counters: PersistentCounters, cache: SharedCache, clock: Clock
-) -> None:
-    """Take over the counts that an earlier version on one machine saved singly, as JSON."""
-    tables = counters.by_wire_name()
-    async for page in cache.scan(CACHE_GROUP):
-        for name, stored, *count in (json.loads(value) for value in page if value[:1] == b"["):
-            key: Any = tuple(cast("list[Any]", stored)) if isinstance(stored, list) else stored
-            if await cache.pop(CACHE_GROUP, json.dumps([name, key]).encode()):
-                tables[name].put(key, _shift(CounterValue(*count), clock.now() - clock.wall()))
 
 
 class RequestTotals:

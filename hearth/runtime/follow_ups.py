@@ -116,7 +116,7 @@ def is_retry(scope: Scope) -> bool:
 
 async def unfinished_entries(scope: Scope) -> list[OutboxEntry] | None:
     """Return the rows to delete along with a change that must happen once, or None if it has."""
-    if "outbox_id" not in scope.params:  # The caller runs an older version.
+    if "outbox_id" not in scope.params:  # The change needs no step.
         return []
     entry = await scope.runtime.metadata.outbox_entry(int(scope.params["outbox_id"]))
     return None if entry is None else [entry]

@@ -200,16 +200,11 @@ def encode_snapshot(
         snapshot = msgspec.structs.replace(snapshot, members=selected, presences={}, counts=counts)
     known = snapshot.users  # All users of this process.
     users = {i: known[i] for i in snapshot.members if i in known}
-    # Workers of older versions read the user of each presence.
-    presences = {
-        user_id: presence.for_user(user_id) for user_id, presence in snapshot.presences.items()
-    }
     portable = msgspec.structs.replace(
         snapshot,
         channels=unpack_channels(snapshot.channels),
         members=dict(snapshot.members.items()),
         users=users,
-        presences=presences,
         joined=None,
         n=version,
     )

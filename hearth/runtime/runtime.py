@@ -194,8 +194,6 @@ class Runtime:
         """Whether this process is a leader in a cluster, where there can be others."""
         self.has_workers = self.has_peers
         """Whether other processes render this leader's events."""
-        self.has_legacy_readers: Callable[[], bool] = lambda: False
-        """Whether a running worker or node can decrypt only the legacy format."""
         self.partitions = partitions or LedPartitions(range(PARTITIONS) if leads_all else ())
         self.leads = self.partitions.leads
         self.clock = clock
@@ -296,14 +294,14 @@ class Runtime:
             log.subscribe(self.on_batch_written)
 
     def seal(self, purpose: str, plaintext: bytes) -> bytes:
-        """Encrypt a secret in a format that every running process can read."""
+        """Encrypt a secret with the server's key."""
         key, nonce = self.settings.key, secrets.token_bytes(NONCE_BYTES)
-        return seal(key, purpose, plaintext, nonce, legacy=self.has_legacy_readers())
+        return seal(key, purpose, plaintext, nonce)
 
     def seal_ticket(self, purpose: str, plaintext: bytes) -> str:
         """Return the result of `seal` as text for JSON and URLs."""
         key, nonce = self.settings.key, secrets.token_bytes(NONCE_BYTES)
-        return seal_ticket(key, purpose, plaintext, nonce, legacy=self.has_legacy_readers())
+        return seal_ticket(key, purpose, plaintext, nonce)
 
     def wall_ms(self) -> int:
         """Return the time in epoch milliseconds."""

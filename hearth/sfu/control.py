@@ -39,8 +39,6 @@ class Begin(_Message, frozen=True, tag="Begin"):
 
     settings: MediaSettings
     level: int
-    accepts_status: bool = False
-    """False for a server of an older version, which can't decode `Status`."""
 
 
 class Join(_Message, frozen=True, tag="Join"):

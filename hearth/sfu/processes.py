@@ -462,7 +462,7 @@ class MediaProcessPool:
             process_settings = replace(
                 settings, name=_ufrag_prefix(index), upload_kbps=share, process_index=index
             )
-            begin = control.Begin(process_settings, level, accepts_status=True)
+            begin = control.Begin(process_settings, level)
             self._processes.append(MediaProcess(index, sock, begin, listener))
         self._numbers = count(1)
 

@@ -39,7 +39,6 @@ class MediaWorker:
 
     def __init__(self, send: Callable[[control.ControlEvent], None]) -> None:
         self.send = send
-        self.sends_status = False
         self.sfu = Sfu(self)
         self.media = InProcessMedia(self.sfu)
         self._peers: dict[int, Peer] = {}
@@ -156,7 +155,7 @@ class MediaWorker:
             self.send(control.Demand(number, dict(wanted)))
 
     def on_stream_status(self, peer: MediaPeer, streams: Sequence[StreamStatus]) -> None:
-        if self.sends_status and (number := self._numbers.get(peer)) is not None:
+        if (number := self._numbers.get(peer)) is not None:
             self.send(control.Status(number, tuple(streams)))
 
     # TCP connections
@@ -229,7 +228,6 @@ async def serve(
         if not isinstance(begin, control.Begin):
             raise ValueError("The first request must be Begin.")
         logging.getLogger("hearth").setLevel(begin.level)
-        worker.sends_status = begin.accepts_status
         configure(worker.sfu, udp, begin.settings)
         # Load the WebRTC libraries now: the process was started because a user is joining.
         await worker.sfu.load_webrtc()

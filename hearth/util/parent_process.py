@@ -19,8 +19,7 @@ def init_child(set_priority: Callable[[], None] = set_low_priority) -> None:
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, signal.SIG_IGN)
     signals.unblock()
-    # Earlier versions pass no PID to image workers.
-    if not exit_with_parent(int(sys.argv[1]) if sys.argv[1:] else os.getppid()):
+    if not exit_with_parent(int(sys.argv[1])):
         sys.exit()
     set_priority()
 

@@ -17,7 +17,6 @@ _FLOCK = struct.Struct("hhqqi4x")
 """A lock's type, whence, start, length and PID."""
 
 _ENV = "_HEARTH_LOCK"
-"""Versions without the lock keep this variable and its descriptor, and so pass both on."""
 
 _descriptor: int | None = None
 

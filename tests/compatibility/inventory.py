@@ -14,6 +14,7 @@ from pathlib import Path
 import click
 
 import hearth
+import hearth.actions.all
 from hearth.cli import main
 from hearth.commands.admin.client import AdminClient
 from hearth.commands.doctor.registry import CHECKS
@@ -25,7 +26,6 @@ from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.operations import OPERATIONS
 from hearth.core.permissions import PERMISSION_BITS
 from hearth.core.wire_names import get_wire_name
-from hearth.net.rest.openapi import build_document
 from hearth.runtime.counters import PersistentCounters
 from tests.compatibility.formats import FORMATS
 from tests.compatibility.type_graph import describe_type, label_types, walk_types
@@ -70,18 +70,6 @@ def _list_operations() -> Inventory:
     return found
 
 
-def _list_openapi() -> Inventory:
-    api = build_document()
-    found: Inventory = {
-        f"{section} {name}": [*component.get("properties", ())]
-        for section, components in api["components"].items()
-        for name, component in components.items()
-    }
-    for path, methods in api["paths"].items():
-        found[path] = [f"{method}={value['operationId']}" for method, value in methods.items()]
-    return found
-
-
 def _list_constants() -> Inventory:
     return {
         **{f"error {name}": [f"{error.status}/{error.code}"] for name, error in ERRORS.items()},
@@ -98,11 +86,21 @@ def _list_settings() -> Inventory:
     return {name: describe_type(cls) for name, cls in {**SECTIONS, "sso": SsoConfig}.items()}
 
 
+@cache
+def _read_documented_words() -> set[str]:
+    """Return the words of the manual, and of the shipped alert rules and dashboard."""
+    root = PACKAGE.parent
+    pages = [page for page in root.glob("docs/**/*.md") if "develop" not in page.parts]
+    files = [*pages, *root.glob("packaging/monitoring/*")]
+    return {word for file in files for word in re.findall(r"[\w-]+", file.read_text())}
+
+
 def _list_metrics() -> Inventory:
     """Read the source, because no single process registers all metrics."""
     pattern = re.compile(r'(?:\(\s*|= )"(hearth_\w+)"(?:,\s+"|\n)')
     sources = [source for source in read_sources().values() if "metrics" in source]
-    return {name: [] for source in sources for name in pattern.findall(source)}
+    names = {name for source in sources for name in pattern.findall(source)}
+    return {name: [] for name in names & _read_documented_words()}
 
 
 def _find_json_keys(command: click.Command) -> Iterator[str]:
@@ -120,29 +118,19 @@ def _find_json_keys(command: click.Command) -> Iterator[str]:
 def _list_commands(command: click.Command = main, path: str = "hearth") -> Inventory:
     options = [param for param in command.params if isinstance(param, click.Option)]
     flags = [flag for option in options for flag in (*option.opts, *option.secondary_opts)]
-    found = {path: [*flags, *_find_json_keys(command)]}
+    documented = _read_documented_words()
+    names = [*flags, *_find_json_keys(command)]
+    found = {path: [name for name in names if name.removeprefix("json=") in documented]}
     if isinstance(command, click.Group):
         for name, subcommand in command.commands.items():
             found |= _list_commands(subcommand, f"{path} {name}")
     return found
 
 
-def _list_entry_points() -> Inventory:
-    """List make targets, and the modules that a server may start after its files were updated."""
-    makefile = (PACKAGE.parent / "Makefile").read_text()
-    names = [f"make {name}" for name in re.findall(r"^([a-z][\w-]*):", makefile, re.MULTILINE)]
-    for module, source in read_sources().items():
-        if module.endswith(".__main__") or 'if __name__ == "__main__":' in source:
-            names.append(f"python -m {module.removesuffix('.__main__')}")
-    return {name: [] for name in names}
-
-
 COLLECTORS: dict[str, Callable[[], Inventory]] = {
     "commands.txt": _list_commands,
     "constants.txt": _list_constants,
-    "entry_points.txt": _list_entry_points,
     "metrics.txt": _list_metrics,
-    "openapi.txt": _list_openapi,
     "operations.txt": _list_operations,
     "settings.txt": _list_settings,
     "types.txt": _list_types,

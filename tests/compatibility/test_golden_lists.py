@@ -30,7 +30,8 @@ from tests.compatibility.type_graph import describe_type, find_types, walk_types
 def test_names_match_the_golden_list(filename: str) -> None:
     recorded, current = read_list(GOLDEN / filename), COLLECTORS[filename]()
     removed, added = find_missing(recorded, current), find_missing(current, recorded)
-    assert not removed, "\n".join(["Restore or pin these wire names:", *removed])
+    advice = "Restore or pin these names. If nothing stores or uses one, delete it from the list:"
+    assert not removed, "\n".join([advice, *removed])
     assert not added, "\n".join(["Run `make tables` to record these names:", *added])
 
 

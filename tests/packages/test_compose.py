@@ -12,11 +12,11 @@ import pytest
 from hearth import __version__
 from hearth.net.rest.trust_page import CA_FILE
 from tests.packages.chroot import IMAGE, Release, output
-from tests.support.earlier_versions import FILES, TEXTS, bot_client, history, populate
+from tests.support.earlier_versions import FILES, LAST_RELEASE, TEXTS, bot_client, history, populate
 from tests.support.file_damage import blank_pages
 from tests.support.harness import PASSWORD, AdminError, Client, poll_until
 from tests.support.integration.console_restore import back_up
-from tests.support.packages.earlier_image import COMMIT, derive_image
+from tests.support.packages.earlier_image import derive_image
 from tests.support.packages.engine import TIMEOUT_S, Container, Engine
 from tests.support.packages.guide import code_blocks
 from tests.support.packages.setup_choices import Machine, choose, visit
@@ -44,12 +44,12 @@ time.sleep(3600)
 """
 
 
-async def test_an_earlier_clone_upgrades_to_the_release_and_rolls_back(
+async def test_a_clone_of_the_last_release_upgrades_and_rolls_back(
     engine: Engine, published: None, release: Release, place: Path
 ) -> None:
     derive_image(engine, IMAGE, f"{IMAGE}:earlier")
     engine.podman("tag", f"{IMAGE}:earlier", "docker.io/library/hearth-hearth")
-    compose = output("git", "show", f"{COMMIT}:packaging/compose.yaml", cwd=ROOT)
+    compose = output("git", "show", f"{LAST_RELEASE}:packaging/compose.yaml", cwd=ROOT)
     (place / "compose.yaml").write_text(compose)
     (place / ".env").write_text(f"HTTP_BIND={HOME}\nHEARTH_VOICE_ADDRESSES={HOME}\n")
     engine.shell("docker compose up --detach")

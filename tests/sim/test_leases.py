@@ -95,14 +95,14 @@ class Process:
             self,
             self._probe,
             lambda: self.number not in cluster.unhealthy and not self._is_unconfirmed,
-            can_lead=self.number not in cluster.earlier,
+            can_lead=True,
         )
         while not self.id:
             await self._delay(0.2)
             with suppress(DatabaseUnavailableError):
                 if not leadership.map.version:
                     await leadership.open()
-                if not self._probing and self.number not in cluster.outdated:
+                if not self._probing:
                     await links.open()
                     self._probing = self.loop.create_task(links.run())
                 if not links.is_excluded and (lease := await leadership.register()):
@@ -175,10 +175,6 @@ class Cluster:
         """Pairs of nodes of which the first cannot connect to the second."""
         self.failure = LinkFailure.NO_CONNECTION
         self.unhealthy: set[int] = set()
-        self.outdated: set[int] = set()
-        """The nodes whose version neither probes nor reports links."""
-        self.earlier: set[int] = set()
-        """The nodes whose version reports links, but ignores waiting nodes."""
         self.resigned: list[int] = []
         self.on_step: Callable[[Process, str], None] = lambda process, step: None
 
@@ -417,21 +413,6 @@ def test_a_restart_never_lets_a_node_that_is_cut_off_win(
     assert cluster.shares == [0, 510, 511]
 
 
-@pytest.mark.parametrize("number", [0, 1, 2])
-def test_mixed_versions_agree_on_who_stays(cluster: Cluster, number: int) -> None:
-    cluster.earlier = {number}
-    boot_in_order(cluster, 3)
-    cluster.blocked = {(1, 0), (2, 0)}
-    cluster.processes[2].stop()
-    cluster.run(25)
-    cluster.start(2)
-    cluster.run(50)
-    assert (sorted(cluster.resigned), cluster.shares) == ([1, 2], [0, 0, PARTITIONS])
-    cluster.blocked = set()
-    cluster.run(15)
-    assert cluster.is_balanced()
-
-
 def test_no_leader_leaves_for_nodes_that_have_died(cluster: Cluster) -> None:
     boot_in_order(cluster, 3)
     cluster.blocked = {(1, 0), (2, 0)}
@@ -499,15 +480,3 @@ def test_brief_cuts_and_overload_move_nothing(cluster: Cluster) -> None:
             process.loop.frozen_until = cluster.network.now + cluster.network.dice.uniform(1, 2.4)
         cluster.run(3)
     assert (cluster.grants, cluster.database.links) == ([], {})
-
-
-def test_a_rolling_upgrade_breaks_no_link(cluster: Cluster) -> None:
-    cluster.outdated = {0, 1, 2}
-    for process in cluster.boot(3):
-        process.stop()
-        cluster.run(10)
-        cluster.outdated.remove(process.number)
-        cluster.start(process.number)
-        cluster.run(20)
-        assert cluster.is_balanced()
-    assert not cluster.database.links

@@ -122,9 +122,7 @@ async def get_guild_widget(scope: PublicScope, guild_id: int) -> WidgetObject:
     members: list[WidgetMemberObject] = []
     for number, user_id in enumerate(islice(online, MAX_WIDGET_MEMBERS)):
         member, user = snapshot.members[user_id], runtime.user(user_id)
-        avatar_path = widget_avatar_path(
-            runtime.settings.key, guild_id, user, legacy=runtime.has_legacy_readers()
-        )
+        avatar_path = widget_avatar_path(runtime.settings.key, guild_id, user)
         rendered = WidgetMemberObject(
             id=str(number),
             username=member.nick or user.global_name or user.username,

@@ -15,9 +15,10 @@ class MemberFetch(Struct):
 
 
 class RosterFetch(Struct):
-    """The forms of a roster that a worker can read. Older leaders ignore this."""
+    """A request for a roster."""
 
-    packed: bool = False
+    packed: bool = True
+    """Without it, a leader of 0.2.0 doesn't compress the roster."""
 
 
 class PackedRoster(Struct, array_like=True):
@@ -43,8 +44,7 @@ async def fetch_member_ids(scope: GuildScope) -> list[int]:
 @operation(name="fetch_roster")
 async def fetch_roster(scope: GuildScope, query: RosterFetch) -> dict[int, Raw] | PackedRoster:
     """Return the JSON of a small guild's members, compressed or by user ID."""
-    # Older workers send no query.
-    if query and query.packed and (pack := scope.runtime.huge_guilds.pack_members):
+    if pack := scope.runtime.huge_guilds.pack_members:
         part = pack(scope.aggregate)
         assert part.segment is not None
         return PackedRoster([*scope.snapshot.members], part.hash, part.segment)

@@ -1,11 +1,9 @@
 """Operations on presence, and the end of temporary memberships.
 
-The gateway publishes its sessions without an operation (`net/gateway/presence`). Workers of older
-versions report theirs to the leader until a reload has replaced them.
+The gateway publishes its sessions without an operation (`net/gateway/presence`).
 """
 
 import asyncio
-from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial
 from typing import Any
@@ -27,7 +25,6 @@ from hearth.core.users.presence import (
     Presence,
     PresencePut,
     SessionPresence,
-    SessionPresences,
 )
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.follow_ups import follow_up
@@ -36,7 +33,6 @@ from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import (
     GuildScope,
     HumanScope,
-    Scope,
     SystemScope,
     SystemUserScope,
     UserScope,
@@ -49,45 +45,12 @@ async def update_presence(scope: UserScope, body: PresencePut) -> None:
     """Set the presence of one of the caller's sessions."""
     if not body.afk:
         scope.runtime.activity.record(scope.caller.user_id)
-    await _report(scope.runtime, [_session_from_params(scope, scope.caller.user_id, body)])
-
-
-@operation(name="set_session_presence")
-async def set_session_presence(scope: SystemUserScope, body: PresencePut | None) -> None:
-    """Set a starting or ending session's presence, without a rate limit.
-
-    `quiet` suppresses events, for a presence that is restored after a restart.
-    """
-    await _report(scope.runtime, [_session_from_params(scope, int(scope.params["user_id"]), body)])
-
-
-@operation(name="set_session_presences")
-async def set_session_presences(scope: SystemScope, body: SessionPresences) -> None:
-    """Set the presences of several sessions that begin or end, in the given order."""
-    await _report(scope.runtime, body.sessions)
-
-
-@operation(name="show_presence")
-async def show_presence(scope: SystemUserScope) -> None:
-    """Show a user's presence to a guild that the user has just joined."""
-    user_id, guild_id = int(scope.params["user_id"]), int(scope.params["guild_id"])
-    scope.runtime.presence.set_member(user_id, guild_id, is_member=True)
-
-
-def _session_from_params(scope: Scope, user_id: int, put: PresencePut | None) -> SessionPresence:
-    params = scope.params
-    return SessionPresence(
-        user_id, str(params["session_id"]), str(params["client"]), put, "quiet" in params
-    )
-
-
-async def _report(runtime: Runtime, sessions: Sequence[SessionPresence]) -> None:
-    for session in sessions:
-        runtime.presence.report(session)
+    user_id, presence = scope.caller.user_id, scope.runtime.presence
+    session_id, client = str(scope.params["session_id"]), str(scope.params["client"])
+    presence.report(SessionPresence(user_id, session_id, client, body))
     with suppress(DatabaseUnavailableError):
-        for user_id in {session.user_id for session in sessions if session.put}:
-            for guild_id in await runtime.metadata.user_guild_ids(user_id):
-                runtime.presence.set_member(user_id, guild_id, is_member=True)
+        for guild_id in await scope.runtime.metadata.user_guild_ids(user_id):
+            presence.set_member(user_id, guild_id, is_member=True)
 
 
 @operation(name="find_presence")

@@ -50,7 +50,7 @@ def check_connectivity(config: Config, report: dict[str, Any]) -> list[Finding]:
         *check_hostnames(config),
         *check_addresses(config, routes),
         *results,
-        *check_buffers(find_low_limits(), report.get("drops", 0)),  # An older server omits it.
+        *check_buffers(find_low_limits(), report["drops"]),
     ]
 
 

@@ -8,20 +8,8 @@ from msgspec import Meta, Struct
 
 T = TypeVar("T")
 
-OLDEST_VERSION, NEWEST_VERSION = 1, 4
+OLDEST_VERSION, NEWEST_VERSION = 4, 4
 """The range of cluster protocol versions that this release supports."""
-
-PARTITIONED_VERSION = 2
-"""Nodes of earlier versions elect a single leader, and share only gossip with later ones."""
-
-AEAD_VERSION = 3
-"""Nodes of earlier versions decrypt only the legacy format of `core/encryption.py`."""
-
-LEASE_SEQUENCE_VERSION = 4
-"""Nodes of earlier versions revoke a lease whose row is not renewed."""
-
-PRESENCE_TOPICS_VERSION = 4
-"""Nodes of earlier versions share no presence with later ones."""
 
 
 class NodeAddress(NamedTuple):
@@ -86,7 +74,7 @@ class NodeReport(Struct, frozen=True, array_like=True):
     state: NodeState = NodeState.ALIVE
     incarnation: int = 0
     able: bool = False
-    """Whether the node is eligible to lead. Older versions omit this."""
+    """Whether the node is eligible to lead."""
 
     @property
     def sort_key(self) -> tuple[int, NodeState, bool]:

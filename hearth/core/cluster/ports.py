@@ -47,7 +47,7 @@ class DirectoryStore(Protocol):
         ...
 
     async def listed_nodes(self, max_age_s: float) -> Mapping[NodeAddress, NodeRecord]:
-        """Return the recent records. Earlier versions write none, but their leases count."""
+        """Return the recent records."""
         ...
 
 

@@ -24,7 +24,7 @@ class LinkReport(Struct, frozen=True):
     is_healthy: bool = True
     """Whether it passes its own health checks."""
     can_lead: bool = False
-    """Whether its role and its version let it lead. Earlier versions don't say."""
+    """Whether its role and its version let it lead."""
     wrong_mtu: frozenset[NodeAddress] = frozenset()
     """Those unreachable nodes that get its small packets."""
 
@@ -72,10 +72,6 @@ def find_larger_group(leaders: Sequence[NodeAddress], reports: LinkReports) -> s
     waiting = waiting_nodes(leaders, reports)
     if not waiting:
         return set()
-    for leader in leaders:
-        # An earlier version ignores waiting nodes, and both ends of a link must agree.
-        if broken_links(leader, reports) and not reports.get(leader, LinkReport()).can_lead:
-            return set()
     group = _choose_group([*leaders, *waiting], reports)
     # A tie changes nothing, or partitions would move back and forth.
     return group if len(group) > len(_choose_group(leaders, reports)) else set()

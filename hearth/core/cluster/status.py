@@ -14,8 +14,6 @@ class NodeLoad(Struct, frozen=True):
     sessions: int
     lag_s: float | None
     """The slowest worker's round-trip time to a leader. None if a worker cannot serve."""
-    copy_lag_s: float | None = None
-    """Always None. Scripts may still expect the key."""
     counters: bool = False
     """Whether the node uses Valkey."""
     rules: tuple[str, str] | None = None
@@ -46,7 +44,7 @@ class NodeStatus(Struct, frozen=True):
     fault: str = ""
     """Why the node can't do its work, or an empty string."""
     round_trips_s: dict[str, float] = {}
-    """Its distance to each engine. Earlier versions measure nothing."""
+    """Its distance to each engine."""
     ahead_s: float | None = None
     """How far its clock is ahead of the database's."""
     mtu_links: int = 0
@@ -72,8 +70,6 @@ class ClusterStatus(Struct, frozen=True):
     """The difference between the node's clock and that of the database."""
     database: str
     """Why the database does not respond, or an empty string."""
-    copy: str = ""
-    """Always empty. Scripts may still expect the key."""
     fault: str = ""
     """Why this node cannot lead, or an empty string."""
     leaderless: int = 0

@@ -8,13 +8,13 @@ PREFIX = "widget-avatars/"
 _PURPOSE = "widget avatar"
 
 
-def widget_avatar_path(key: bytes, guild_id: int, user: User, *, legacy: bool = False) -> str:
+def widget_avatar_path(key: bytes, guild_id: int, user: User) -> str:
     """Return an opaque path that is stable, so browsers can cache it, and differs by guild."""
     if not user.avatar:
         return f"/cdn/embed/avatars/{(user.id >> 22) % DEFAULT_AVATAR_COUNT}.png"
     path = f"avatars/{user.id}/{user.avatar}.png".encode()
     nonce = keyed_hash(key, f"{_PURPOSE} {guild_id}", path)[:NONCE_BYTES]
-    return f"/cdn/{PREFIX}{seal_ticket(key, _PURPOSE, path, nonce, legacy=legacy)}.png?size=128"
+    return f"/cdn/{PREFIX}{seal_ticket(key, _PURPOSE, path, nonce)}.png?size=128"
 
 
 def resolve_widget_avatar(key: bytes, path: str) -> str:

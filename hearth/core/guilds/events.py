@@ -8,7 +8,6 @@ from hearth.core.guilds.audit_log_access import (
     affected_channel_ids,
     can_read_entry,
     deleted_channel,
-    with_entry_channel,
 )
 from hearth.core.guilds.bans import Ban
 from hearth.core.guilds.channels import Channel, channel_object
@@ -51,7 +50,7 @@ class GuildDelete(Event):
     away: bool = False
     """Whether the user stays a member, and the guild is only unavailable to them."""
     by_sso: bool = False
-    """Whether single sign-on groups caused the kick. Older clients fail on a new `removal`."""
+    """Whether single sign-on groups caused the kick."""
 
     def data(self, context: EventContext) -> Any:
         rendered = {"id": str(self.guild_id)}
@@ -174,12 +173,7 @@ class AuditLogEntryCreate(Event):
     entry: AuditEntry
 
     def is_visible_to(self, snapshot: Snapshot, member: Member) -> bool:
-        # During a rolling upgrade, entries arrive without their channel.
-        entry = (
-            with_entry_channel(snapshot, self.entry)
-            if self.entry.channel_id is None
-            else self.entry
-        )
+        entry = self.entry
         channels = (
             snapshot.channels.get(id) or deleted_channel(entry)
             for id in affected_channel_ids(entry)

@@ -55,7 +55,7 @@ class AuthSessionChange(Event):
     user: int
     before: bytes
     after: bytes
-    """The same as `before`, because older workers move connections to this token."""
+    """The same as `before`, because workers of 0.2.0 move connections to this token."""
     id_hash: str
 
     @property

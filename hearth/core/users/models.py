@@ -5,11 +5,10 @@ import hmac
 from functools import lru_cache
 from typing import Annotated
 
-from msgspec import UNSET, Meta, Struct, UnsetType, field
+from msgspec import UNSET, Meta, Struct, UnsetType
 
 from hearth.core.ids import first_id
 from hearth.core.serialization import Form, to_raw_json
-from hearth.core.validation import FormProblem
 from hearth.core.wire_names import wire_name
 
 
@@ -234,19 +233,9 @@ class LoginForm(Form, kw_only=True):
     The limits keep hashing fast.
     """
 
-    login: Annotated[str, Meta(min_length=1, max_length=320)] = field(default_factory=str)
-    password: Annotated[str, Meta(min_length=1, max_length=1024)] = field(default_factory=str)
+    login: Annotated[str, Meta(min_length=1, max_length=320)]
+    password: Annotated[str, Meta(min_length=1, max_length=1024)]
     undelete: bool = False
-    email: Annotated[str, Meta(max_length=320)] | None = None
-    """The former name of `login`, which older clients send."""
-
-    def __post_init__(self) -> None:
-        self.login = self.login or self.email or ""
-
-    def problems(self) -> list[FormProblem]:
-        """Require `password`, and one of `login` and `email`."""
-        empty = (name for name in ("login", "password") if not getattr(self, name))
-        return [((name,), "BASE_TYPE_REQUIRED", "This field is required") for name in empty]
 
 
 class LoginSettings(Struct, gc=False, kw_only=True):

@@ -183,14 +183,6 @@ class SessionPresence(Struct, frozen=True, gc=False, array_like=True):
     put: PresencePut | None
     quiet: bool = False
     """Suppresses events, for a presence that is restored after a restart."""
-    was_seen: bool = False
-    """Sent by older workers, and ignored."""
-
-
-class SessionPresences(Struct):
-    """Presences of several sessions, in the order of their changes."""
-
-    sessions: list[SessionPresence]
 
 
 class ActivityBatch(Struct):

@@ -39,7 +39,7 @@ It also names the protocol: relays of versions that send "P" must not connect.
 """
 
 PROBE_FILLER = b"\0"
-"""The content of a probe. Earlier versions take it for a bad TLS handshake, and close quietly."""
+"""The content of a probe."""
 
 MAX_PROBE_BYTES = 9000
 """Fills a jumbo frame. Only loopback has larger packets."""

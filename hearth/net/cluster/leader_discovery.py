@@ -11,7 +11,7 @@ from typing import TypeVar
 import msgspec
 from msgspec import Struct
 
-from hearth.core.cluster.nodes import AEAD_VERSION, Node, NodeAddress, NodeRecord
+from hearth.core.cluster.nodes import Node, NodeAddress, NodeRecord
 from hearth.core.cluster.partitions import COORDINATOR_PARTITION, LeaseHolder, PartitionMap
 from hearth.net.cluster.encryption import ClusterKey
 from hearth.net.cluster.services import connect_service
@@ -41,7 +41,7 @@ class ClusterView(Struct, frozen=True):
     broken_links: int = 0
     """The number of running nodes that this one cannot reach, or that cannot reach it."""
     address: NodeAddress | None = None
-    """This node's resolved address. Earlier versions don't say."""
+    """This node's resolved address."""
     obstacle: str = ""
     """Why this node doesn't lead although it should, or an empty string."""
 
@@ -49,11 +49,6 @@ class ClusterView(Struct, frozen=True):
     def coordinator(self) -> LeaseHolder | None:
         """The leader that runs the server-wide jobs, if there is one."""
         return self.partitions.leader_of(COORDINATOR_PARTITION)
-
-    @property
-    def has_legacy_readers(self) -> bool:
-        """Whether another node can decrypt only the legacy format."""
-        return any(peer.newest < AEAD_VERSION for peer in self.peers)
 
 
 class WorkerLoad(Struct, frozen=True):
@@ -63,7 +58,7 @@ class WorkerLoad(Struct, frozen=True):
     lag_s: float | None = None
     """The slowest leader's latest round-trip time. None while the worker cannot serve."""
     wants_record: bool = False
-    """Asks for the node's `NodeRecord`. Earlier versions would take any response for a view."""
+    """Asks for the node's `NodeRecord`."""
 
 
 class Discovery:

@@ -13,6 +13,7 @@ from hearth.actions.messages.consumers.journal import throttle_since
 from hearth.core.cluster.partitions import partition_of
 from hearth.core.errors import UNAUTHORIZED, ApiError
 from hearth.core.operations import OPERATIONS, Principal
+from hearth.core.operator.releases import PREVIOUS_MIGRATION_COUNT, describe_outdated
 from hearth.core.ports.errors import StorageError
 from hearth.net.cluster.bus.leader_bus import CallEffects, call_effects
 from hearth.net.cluster.bus.publisher import bus_unavailable
@@ -70,6 +71,7 @@ class LeaderService(RpcService):
         super().__init__(runtime, gateway, path, count=count, metrics=metrics, unready=unready)
         self._network = network
         self._identity = network.placement.identity
+        self._refused_nodes: set[str] = set()
         self.peers: dict[RpcConnection, ProcessIdentity] = {}
         self._is_draining = False
         self._acquired = asyncio.Event()
@@ -144,7 +146,13 @@ class LeaderService(RpcService):
         connection.send(FrameKind.ANSWER, _encode(response), number)
 
     async def _join(self, connection: RpcConnection, peer: ProcessIdentity) -> Welcome:
-        if connection.is_open:
+        if peer.migrations < PREVIOUS_MIGRATION_COUNT:
+            # Its running workers would ignore `is_compatible`, and they reconnect at once.
+            if peer.name not in self._refused_nodes:
+                logger.error("node refused reason=%s", describe_outdated(peer.name))
+            self._refused_nodes.add(peer.name)
+            connection.abort()
+        elif connection.is_open:
             self.peers[connection] = msgspec.structs.replace(peer, calls=())
         await self._serving.wait()
         migrations = self._identity.migrations

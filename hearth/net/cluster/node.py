@@ -50,7 +50,7 @@ def describe_conflict(me: Node, other: Node) -> str:
     if not me.is_compatible(other):
         return (
             f"The node {other.name} at {address} has a version of Hearth that cannot work with"
-            " this one. Upgrade all nodes to a version between the two first."
+            " this one. Stop all processes, then start the new version."
         )
     if me.address == other.address:
         text = f"The node {other.name} already uses the address {address}."

@@ -422,7 +422,6 @@ class HttpApp:
             ip=remote_ip if self.same_address else "",
             media_ip=self._local_ip(request),
             user_agent=agent,
-            relays_dave=True,
             remote_ip=remote_ip,
             host=host if has_labels(host) else "",
         )

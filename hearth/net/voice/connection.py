@@ -201,8 +201,6 @@ class VoiceConnection(VoiceSocket):
             self._update(request)
 
     async def _identify(self, request: VoiceIdentify) -> None:
-        if not self.client.relays_dave:
-            request = msgspec.structs.replace(request, max_dave_protocol_version=0)
         try:
             participant = await self.gateway.join(request)
         except EncryptionRequiredError as error:
@@ -264,10 +262,6 @@ class VoiceConnection(VoiceSocket):
             self.close(protocol.SESSION_INVALID)
             return
         encryption = self.gateway.encryption(participant)
-        needs_dave = encryption.version or (participant.supports_dave and participant.dave_json)
-        if needs_dave and not self.client.relays_dave:
-            self.close(protocol.SESSION_INVALID)
-            return
         missed = participant.missed(request.seq_ack) or []
         self._attach(participant)
         if participant.has_new_address(self.client):

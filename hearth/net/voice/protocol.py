@@ -86,8 +86,8 @@ class VoiceClientInfo(Struct, array_like=True):
     media_ip: str
     """This machine's IPv4 address, preferably the one that it connected to."""
     user_agent: str = ""
-    relays_dave: bool = False
-    """False behind a node of an older version, which drops DAVE's messages."""
+    relays_dave: bool = True
+    """Only 0.2.0 reads this."""
     remote_ip: str = ""
     """Its address, or empty if unknown."""
     host: str = ""

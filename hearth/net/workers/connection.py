@@ -19,7 +19,7 @@ CLOSE_TIMEOUT_S = 5.0
 """Time for the other side to read the last frames."""
 
 ONLY_MENTIONS = b"mentions"
-"""The payload of a FLUSH that needs no read states. Earlier versions ignore it."""
+"""The payload of a FLUSH that needs no read states."""
 
 
 class FrameKind(IntEnum):
@@ -80,7 +80,7 @@ class FrameKind(IntEnum):
     MISSED = 41
     """Return the messages that earlier leaders stored, but that a worker never got."""
     SYNC = 42
-    """Return a topic's generation in the broker. Leaders of earlier versions return nothing."""
+    """Return a topic's generation in the broker."""
     RESEND = 50
     """Return recently published entries that the broker has lost."""
     SUMMARIES = 51

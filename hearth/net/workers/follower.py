@@ -32,14 +32,11 @@ from hearth.net.workers.connection import (
     RpcConnection,
 )
 from hearth.net.workers.leader import (
-    NO_ROW,
     NO_SESSIONS,
-    READS_AEAD,
-    READS_REMOTELY,
-    SUPPORTS_BATCHES,
     LeaderInfo,
     LoggedBatch,
     RefollowRequest,
+    encode_hello,
 )
 from hearth.net.workers.log_reads import FetchRead
 from hearth.net.workers.session_transfer import SessionTransfers, TransferBarrier
@@ -164,8 +161,7 @@ class LeaderClient:
             self._new_connection, str(self._path)
         )
         self.on_join()
-        prefix = SUPPORTS_BATCHES if self.heads is None else READS_REMOTELY
-        hello = READS_AEAD + prefix + self.number.to_bytes(2)
+        hello = encode_hello(self.number, has_local_log=self.heads is None)
         return _decode(await self._connection.request(FrameKind.HELLO, hello), type=LeaderInfo)
 
     def _new_connection(self) -> RpcConnection:
@@ -218,7 +214,7 @@ class LeaderClient:
         own, last = self._rows, self._leader_rows()
         if not self.is_complete:
             return None
-        if own == last or NO_ROW in (own.get(0), last.get(0)):
+        if own == last:
             return {}
         if any(row > last.get(journal, 0) for journal, row in own.items()):
             return None
@@ -229,13 +225,13 @@ class LeaderClient:
         except (ApiError, LeaderChangedError):
             if not self._connection.is_open:
                 raise
-            return None  # The leader has another version, or cannot read the journal.
+            return None  # The leader cannot read the journal.
         return _decode(response, type=dict[int, list[Replayed]])
 
     def _leader_rows(self) -> dict[int, int]:
         if self.info.rows is not None:
             return {**self.info.rows}
-        return {0: self.info.row if self.heads is None else NO_ROW}
+        return {0: self.info.row}
 
     def buffered_commits(self, aggregate_id: int) -> Sequence[Commit]:
         """Return an aggregate's held-back commits."""
@@ -247,14 +243,13 @@ class LeaderClient:
 
     @property
     def has_fingerprints(self) -> bool:
-        """Whether the leader sends fingerprints that this version can compare."""
+        """Whether this version can compare the leader's fingerprints."""
         return self.info.form == fingerprint_format()
 
     async def refollow(self, aggregate_ids: list[int], *, is_urgent: bool) -> None:
         """Wait until these aggregates' fingerprints have been published. Raises `ApiError`.
 
-        Deleted aggregates have none. If the leader's version sends none at all, the resync has
-        already done the work.
+        Deleted aggregates have none.
         """
         while True:
             try:
@@ -262,10 +257,8 @@ class LeaderClient:
                     while not (self._connected.is_set() and self._synced.is_set()):
                         await self._connected.wait()
                         await self._synced.wait()
-                if self.info.form:
-                    await self._connection.request(
-                        FrameKind.FOLLOW, _encode(RefollowRequest(aggregate_ids, is_urgent))
-                    )
+                request = _encode(RefollowRequest(aggregate_ids, is_urgent))
+                await self._connection.request(FrameKind.FOLLOW, request)
                 return
             except PeerClosedError:
                 await asyncio.sleep(RETRY_DELAY_S)

@@ -23,7 +23,6 @@ from hearth.core.guilds.models import MemberSummary, Snapshot
 from hearth.core.messages.log import LogEntry, MessageLog
 from hearth.core.operations import SYSTEM, Principal
 from hearth.core.ports.errors import DamagedMetadataError, StorageUnavailableError
-from hearth.core.users.presence import SessionPresence, SessionPresences
 from hearth.net.cluster.bus.replay import find_missed
 from hearth.net.cluster.channel_heads import (
     PIN_CHANGES,
@@ -32,7 +31,7 @@ from hearth.net.cluster.channel_heads import (
     channel_ids_of,
 )
 from hearth.net.cluster.huge_guilds.commits import seed_snapshot
-from hearth.net.gateway.connection import OFFLINE_DELAY_S, Gateway
+from hearth.net.gateway.connection import Gateway
 from hearth.net.rest.app import VoiceProtocolFactory
 from hearth.net.voice.connection import VoiceConnection
 from hearth.net.voice.protocol import VoiceClientInfo
@@ -87,23 +86,17 @@ MAX_LOST_SESSIONS = 10_000
 LINGER_S = 0.05
 """Batching window for frames without events, each of which would wake every worker."""
 
-SUPPORTS_BATCHES = b"\0"
-"""Prefixed to the two bytes of `HELLO` by workers that support `LOGGED`.
 
-It leaves the number's value unchanged.
-"""
+def encode_hello(worker_number: int, *, has_local_log: bool) -> bytes:
+    """Return a `HELLO`. The leading zeros tell a leader of 0.2.0 what the worker supports."""
+    return worker_number.to_bytes(6 if has_local_log else 7)
 
-READS_REMOTELY = b"\0\0"
-"""Replaces `SUPPORTS_BATCHES` in workers without a local log, which need channel heads."""
-
-READS_AEAD = b"\0\0\0"
-"""Precedes either prefix in workers that decrypt both formats of `core/encryption.py`."""
 
 NO_SESSIONS = _encode([])
 """The payload of an `INHERIT` that only moves the worker's voice connections."""
 
 NO_ROW = -1
-"""Placeholder for leaders whose version sends no journal row."""
+"""The `row` of a leader that has a journal for each partition."""
 
 
 class LeaderInfo(Struct, array_like=True):
@@ -114,9 +107,9 @@ class LeaderInfo(Struct, array_like=True):
     complete: bool
     """Whether the worker gets every commit of this leader."""
     migrations: int = 0
-    """The leader's migration count. Omitted by versions that don't serve log reads."""
+    """The leader's migration count."""
     form: bytes = b""
-    """The leader's fingerprint format, if it sends fingerprints."""
+    """The leader's fingerprint format."""
     row: int = NO_ROW
     """The journal row after which the worker gets every batch."""
     rows: dict[int, int] | None = None
@@ -151,8 +144,6 @@ class LeaderBus(MemoryBus):
         self.connections: dict[RpcConnection, None] = {}
         self.followers: dict[int, set[RpcConnection]] = {}
         """The workers that follow each aggregate."""
-        self.supports_batches: WeakSet[RpcConnection] = WeakSet()
-        """The workers that get each message log batch as one frame, with its row."""
         self.row = 0
         """The last journal row whose events are published."""
         self.rows: dict[int, int] | None = None
@@ -175,8 +166,7 @@ class LeaderBus(MemoryBus):
         log = self._partitioned_log
         if log is not None and (heads := [channel_head(log, i) for i in channel_ids]):
             for connection in connections:
-                if connection in self.supports_batches:
-                    connection.send(FrameKind.HEADS, _encode(heads))
+                connection.send(FrameKind.HEADS, _encode(heads))
 
     def publish(self, commit: Commit) -> None:
         """Deliver `commit` to all subscribers."""
@@ -249,17 +239,15 @@ class LeaderBus(MemoryBus):
             return
         data, self._logged = _encode(self._batch or (self.row, self._logged)), None
         for connection in self.connections:
-            if connection in self.supports_batches:
-                connection.send(
-                    FrameKind.LOGGED, data, linger_s=LINGER_S
-                )  # Only frames without commits may linger.
+            # Only frames without commits may linger.
+            connection.send(FrameKind.LOGGED, data, linger_s=LINGER_S)
 
     def _send(self, commit: Commit, linger_s: float) -> None:
         data, logged = encode_commit(commit), self._logged
         if logged is not None:
             logged.append(data)
         for connection in self.connections:
-            if logged is None or connection not in self.supports_batches:
+            if logged is None:
                 connection.send(FrameKind.COMMIT, data, linger_s=linger_s)
             else:
                 # Other workers must not wait for the fan-out of this process.
@@ -286,10 +274,8 @@ class Leader(RpcService):
         super().__init__(runtime, gateway, path, count=count, metrics=metrics, unready=unready)
         self._bus = runtime.bus
         self._connections = runtime.bus.connections
-        self._legacy_readers: WeakSet[RpcConnection] = WeakSet()
         runtime.has_workers = True
         runtime.outbox.confirm = runtime.bus.confirm_sent
-        runtime.has_legacy_readers = lambda: any(worker.is_open for worker in self._legacy_readers)
         runtime.on_loaded = runtime.bus.publish_loaded
         runtime.bus.start_at(runtime.log)
         runtime.before_batch_hooks.append(partial(runtime.bus.begin_batch, runtime.log))
@@ -313,8 +299,6 @@ class Leader(RpcService):
         self._followers = runtime.bus.followers
         self._load_lock = asyncio.Lock()
         """Serializes background loads, so they don't delay loads that a client is waiting for."""
-        self._sessions: dict[str, tuple[int, RpcConnection]] = {}
-        """The user and worker of each session whose presence an older worker has reported."""
         lost = Batcher[str](runtime.tasks, "forget-sessions", MAX_LOST_SESSIONS)
         runtime.presence.on_session_lost = lambda session_id: lost.add(session_id, self._end_calls)
         self._voice_server: asyncio.Server | None = None
@@ -443,11 +427,6 @@ class Leader(RpcService):
             connection.worker = int.from_bytes(data)
             self._connections[connection] = None
             rows = None if self._bus.rows is None else {**self._bus.rows}
-            if not data[:-2].startswith(READS_AEAD):
-                self._legacy_readers.add(connection)
-            prefix = data[:-2].removeprefix(READS_AEAD)
-            if prefix == (SUPPORTS_BATCHES if rows is None else READS_REMOTELY):
-                self._bus.supports_batches.add(connection)
             self._changed.set()
             hello = self._handle_hello(
                 connection, number, self._bus.row, rows, complete=not self._may_have_committed
@@ -545,9 +524,7 @@ class Leader(RpcService):
         self, connection: RpcConnection, kind: FrameKind, data: bytes
     ) -> bytes:
         if kind is FrameKind.CALL:
-            return await rpc.handle_call(
-                self._runtime, data, partial(self._before_call, connection)
-            )
+            return await rpc.handle_call(self._runtime, data, self._admit)
         if kind is FrameKind.SNAPSHOT:
             aggregate_id, user = int.from_bytes(data[:8]), data[8:]
             aggregate = await self._runtime.load_aggregate(aggregate_id)
@@ -600,28 +577,6 @@ class Leader(RpcService):
         turn = [each for each in self._leaving if each.is_open or each is source].index(source)
         return staying[turn:] + staying[:turn]
 
-    def _before_call(
-        self, connection: RpcConnection, request: rpc.RpcRequest, body: Struct | None
-    ) -> None:
-        """Do the leader's bookkeeping for a follower's call. May reject the call."""
-        self._admit(request, body)
-        if isinstance(body, SessionPresences):
-            for session in body.sessions:
-                self._set_location(
-                    session.session_id,
-                    None if session.put is None else (session.user_id, connection),
-                )
-        elif request.name == "set_session_presence":
-            session_id, user_id = str(request.params["session_id"]), int(request.params["user_id"])
-            self._set_location(session_id, None if request.body is None else (user_id, connection))
-
-    def _set_location(self, session_id: str, location: tuple[int, RpcConnection] | None) -> None:
-        """Track a session's user and worker, or forget the session if it has ended."""
-        if location is None:
-            self._sessions.pop(session_id, None)
-        else:
-            self._sessions[session_id] = location
-
     # Lost workers
 
     def _on_close(self, connection: RpcConnection) -> None:
@@ -636,21 +591,6 @@ class Leader(RpcService):
             self._bus.unfollow(aggregate_id, connection)
         if self._server is not None and self._server.is_serving():
             logger.info("worker disconnected worker=%d", connection.worker)
-            self._runtime.tasks.start(self._expire_sessions(connection), name="forget-sessions")
-
-    async def _expire_sessions(self, connection: RpcConnection) -> None:
-        """Show the users of a lost older worker as offline, unless they return in time."""
-        await asyncio.sleep(OFFLINE_DELAY_S)
-        lost = {
-            i: user_id for i, (user_id, holder) in self._sessions.items() if holder is connection
-        }
-        for session_id in lost:
-            self._set_location(session_id, None)
-            if session_id not in self._gateway.sessions:
-                self._runtime.presence.report(
-                    SessionPresence(lost[session_id], session_id, "", None)
-                )
-        await self._end_calls([*lost])
 
     async def _end_calls(self, session_ids: list[str]) -> None:
         """End the voice states of sessions that were lost with their worker."""

@@ -69,14 +69,6 @@ class NewestRead(_Read, tag=5):
     limit: int
 
 
-class JournalRead(_Read, tag=6):
-    """A call of `MessageLog.journal`, which only older workers send."""
-
-    partition: int
-    after: int
-    limit: int
-
-
 class AroundRead(_Read, tag=7):
     """A call of `MessageLog.page_around`."""
 
@@ -96,16 +88,7 @@ class NewestPage(Struct, array_like=True):
     """The messages without marks or a pin."""
 
 
-LogRead = (
-    PageRead
-    | FetchRead
-    | ExtrasRead
-    | MarksRead
-    | CountRead
-    | NewestRead
-    | JournalRead
-    | AroundRead
-)
+LogRead = PageRead | FetchRead | ExtrasRead | MarksRead | CountRead | NewestRead | AroundRead
 
 _decode: Callable[[bytes], LogRead] = msgspec.msgpack.Decoder(LogRead).decode
 
@@ -141,8 +124,6 @@ async def _execute(log: MessageLog, read: LogRead) -> object:
             result = await log.count_after(read.channel_id, read.after, read.most)
         case NewestRead():
             result = await _read_newest(log, read.channel_id, read.limit)
-        case JournalRead():
-            result = await log.journal(read.after, read.limit, partition=read.partition)
     return result
 
 

@@ -67,7 +67,6 @@ class ReplicaSync:
         await reload_tokens(self._gateway)
         self._is_clean_handover = (
             self._leader.has_all_commits
-            and bool(self._leader.info.form)
             and missed == {}
             and all(each.version != UNCONFIRMED for each in aggregates.values())
         )

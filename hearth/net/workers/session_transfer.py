@@ -54,7 +54,7 @@ class TransferBarrier(Struct, array_like=True):
     session_ids: list[str]
     to: int
     guilds: dict[str, list[int]] = {}
-    """The guilds that the target has loaded for each session. Older versions send none."""
+    """The guilds that the target has loaded for each session."""
 
 
 class TransferPeers(Protocol):
@@ -81,7 +81,7 @@ class _TransferPayload(Struct, array_like=True):
     sessions: list[SavedSession]
     voice: list[list[int]]
     wall: float = 0.0
-    """Since when they lack presences. Older workers send no time, which means all of them."""
+    """Since when they lack presences."""
 
 
 class _TransferSummary(Struct, array_like=True):

@@ -59,8 +59,6 @@ class PresenceDirectory:
         """Called in a user's leader once no session is left, and none is expected back."""
         self.on_confirmation_request: Callable[[int], None] = lambda user_id: None
         """Called with a user whose local sessions must confirm their events."""
-        self.has_older_peers: Callable[[], bool] = lambda: False
-        """Returns whether a node of an older version may have sessions that nobody reports."""
         self._version = 0
         self._deadlines: dict[tuple[int, str], float] = {}
         """When to delete the own records of sessions that have ended or moved."""
@@ -74,7 +72,7 @@ class PresenceDirectory:
     @property
     def is_complete(self) -> bool:
         """False while the table may lack rows. A missing session then proves nothing."""
-        return self.uplink is None or (self.uplink.is_complete and not self.has_older_peers())
+        return self.uplink is None or self.uplink.is_complete
 
     def sessions(self, user_id: int) -> Sequence[ClientPresence]:
         """Return a user's sessions, including invisible ones and those that just disconnected."""
@@ -107,9 +105,7 @@ class PresenceDirectory:
 
     def may_be_connected(self, user_id: int) -> bool:
         """Return False only if a user certainly has no session. Ask the user's leader."""
-        if self.has_older_peers():
-            self._expect_back(user_id)
-        elif not self.is_complete:
+        if not self.is_complete:
             self._departed.add(user_id)
             return True
         return user_id in self._unreachable or bool(self.sessions(user_id))

@@ -6,7 +6,6 @@ It serves the node's sockets, and runs the `Membership` on a dedicated thread.
 import asyncio
 import logging
 import os
-import shutil
 import socket
 from collections.abc import Coroutine
 from contextlib import AsyncExitStack, suppress
@@ -110,8 +109,6 @@ class NodeAgent:
         stack, loop = self._main_stack, self._cluster_loop
         stack.callback(os.close, lock_directory(self._data))
         require_no_rollback(self._data)
-        if not rejoining:
-            shutil.rmtree(self._data / "presence", ignore_errors=True)  # Older versions' table.
         self.services.pass_to_relay = partial(pass_to_relay, self._data)
         Thread(target=loop.run_forever, name="cluster", daemon=True).start()
         stack.callback(loop.call_soon_threadsafe, loop.stop)

@@ -7,7 +7,6 @@ from functools import partial
 
 from hearth.config import Config
 from hearth.core.cluster.partitions import COORDINATOR_PARTITION, PartitionGrant
-from hearth.core.encryption import AEAD_MIGRATION
 from hearth.net.cluster.leader_network import LeaderNetwork
 from hearth.net.cluster.leader_service import LeaderService
 from hearth.net.cluster.protocol import SERVICE, ProcessIdentity
@@ -67,12 +66,6 @@ class NodeNetwork(LeaderNetwork):
             count=services.rate_limiter.count,
             metrics=metrics.render,
             unready=services.unready_reason,
-        )
-        # Gossip knows nodes that haven't connected yet, but not the old workers of a new agent.
-        legacy_count = sum(migration.name < AEAD_MIGRATION for migration in load_migrations())
-        runtime.has_legacy_readers = lambda: (
-            self._agent.discovery.view.has_legacy_readers
-            or any(peer.migrations <= legacy_count for peer in service.peers.values())
         )
         self._agent.services.register(SERVICE, service.accept)
         register_bus_metrics(metrics, self.subscriber)

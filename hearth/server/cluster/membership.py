@@ -23,9 +23,10 @@ from hearth.core.cluster.health import (
     is_in_minority,
 )
 from hearth.core.cluster.leases import LEASE_S, Generation, Lease, LeaseState
-from hearth.core.cluster.nodes import LEASE_SEQUENCE_VERSION, PARTITIONED_VERSION, NodeRecord
+from hearth.core.cluster.nodes import NodeRecord
 from hearth.core.cluster.partitions import PartitionMap
 from hearth.core.cluster.ports import PartitionHost
+from hearth.core.operator.releases import PREVIOUS_MIGRATION_COUNT, describe_outdated
 from hearth.core.ports.errors import DatabaseUnavailableError, StorageOpenError
 from hearth.net.cluster.addresses import has_moved
 from hearth.net.cluster.connections import probe_links
@@ -112,8 +113,6 @@ class Membership:
         self._obstacle = ""
         """Why this node has no lease yet."""
         self._isolation = IsolationTimer(now())
-        self._old_quorum_at = now()
-        """When nodes of a version with a single leader were last able to elect one."""
         self._tasks = BackgroundTasks()
 
     @property
@@ -212,20 +211,12 @@ class Membership:
             if leases:
                 return "another node is creating the server"
             return "the database lacks the server's key; start a node that has the server's data"
-        if await self._may_have_elected_leader():
-            return "most voters still run an earlier version"
         for lease in leases:
+            if lease.generation.migrations < PREVIOUS_MIGRATION_COUNT:
+                return describe_outdated(lease.holder.name)
             if lease.generation != self.leadership.generation:
                 return f"{lease.holder.name} has a different version or storage.counters setting"
         return ""
-
-    async def _may_have_elected_leader(self) -> bool:
-        """Return whether a version with a single leader may be serving. It needs no database."""
-        voters = await self.store.voters()
-        old = {peer.address for peer in self.gossip.running if peer.newest < PARTITIONED_VERSION}
-        if 2 * len(old.intersection(voters)) > len(voters):
-            self._old_quorum_at = now()
-        return bool(voters) and now() < self._old_quorum_at + LEASE_S
 
     async def _adopt_identity(self) -> None:
         while not self.identity.is_adopted:
@@ -299,19 +290,13 @@ class Membership:
 
     def _publish_view(self) -> None:
         gossip, silent_s = self.gossip, self.leadership.silent_s
-        if any(peer.newest < LEASE_SEQUENCE_VERSION for peer in gossip.running):
-            self.store.leases.note_older_peer()
         # Without the database, the map goes stale, unless all other nodes have lost it too.
         alone_s = self._measure_isolation()
         stale_s = silent_s if self.health.should_step_down else min(silent_s, alone_s)
         is_out = self._is_excluded or self._has_left_over_clock
         view = ClusterView(
             self.leadership.map if self.identity.is_adopted else PartitionMap(),
-            tuple(
-                peer
-                for peer in gossip.running
-                if peer is not gossip.me and peer.newest >= PARTITIONED_VERSION
-            ),
+            tuple(peer for peer in gossip.running if peer is not gossip.me),
             cut_off=is_out or stale_s > LEASE_S,
             in_doubt=is_out or stale_s > IN_DOUBT_AFTER_S,
             broken_links=len(self._links.broken),

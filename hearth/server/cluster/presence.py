@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from pathlib import Path
 
-from hearth.core.cluster.nodes import PRESENCE_TOPICS_VERSION, NodeAddress
+from hearth.core.cluster.nodes import NodeAddress
 from hearth.net.cluster.leader_discovery import Discovery
 from hearth.net.gateway.connection import Gateway
 from hearth.runtime.presence.uplink import PresenceUplink
@@ -15,9 +15,6 @@ from hearth.server.workers.presence import start_presence
 def start_leader_presence(runtime: Runtime, data: Path, discovery: Discovery) -> None:
     """Connect a leader to its node's relay. Call this before it acquires partitions."""
     uplink = start_presence(runtime, data)
-    runtime.presence.has_older_peers = lambda: any(
-        peer.newest < PRESENCE_TOPICS_VERSION for peer in discovery.view.peers
-    )
     _start(runtime, discovery, uplink, configure_leader(runtime, uplink))
 
 

@@ -122,8 +122,7 @@ class NodeTls:
             files = {name: path.read_bytes() for name, path in paths.items() if path.exists()}
             if files == self._shared:
                 return
-            legacy = self._agent.discovery.view.has_legacy_readers
-            sealed = self._agent.key.seal(msgspec.msgpack.encode(files), legacy=legacy)
+            sealed = self._agent.key.seal(msgspec.msgpack.encode(files))
             await self._agent.write_note(NAME, sealed)
         except (DatabaseUnavailableError, OSError) as error:
             logger.warning("certificate not shared yet reason=%s", error)

@@ -14,7 +14,6 @@ from hearth.core.cluster.nodes import NodeAddress
 from hearth.core.cluster.partitions import COORDINATOR_PARTITION
 from hearth.core.messages.log import MessageLog
 from hearth.core.operations import OPERATIONS
-from hearth.net.cluster.addresses import parse_node_address
 from hearth.net.cluster.client import POLL_INTERVAL_S, ClusterClient
 from hearth.net.cluster.encryption import ClusterKey
 from hearth.net.cluster.leader_discovery import AGENT_SOCKET, DiscoveryClient, WorkerLoad
@@ -151,13 +150,12 @@ async def _create_client(
     stack: AsyncExitStack, config: Config, worker: Worker, discovery: DiscoveryClient
 ) -> ClusterClient:
     cluster, data, changed = config.cluster, config.server.data, asyncio.Event()
-    assert cluster.address is not None
     discovery.hooks.append(changed.set)
     while discovery.view.coordinator is None:  # Until then, the node may lack the secret key.
         changed.clear()
         await changed.wait()
-    address = discovery.view.address or parse_node_address(cluster.address)
-    assert address is not None  # An agent that doesn't send it accepts no hostname.
+    address = discovery.view.address
+    assert address is not None
     _restart_if_moved(discovery, address)
     internal = (operation.name for operation in OPERATIONS.values() if not operation.path)
     identity = ProcessIdentity(
@@ -183,7 +181,7 @@ def _restart_if_moved(discovery: DiscoveryClient, address: NodeAddress) -> None:
 
     def check() -> None:
         nonlocal has_moved
-        if not has_moved and discovery.view.address not in (None, address):
+        if not has_moved and discovery.view.address != address:
             has_moved = True
             os.kill(os.getpid(), signal.SIGTERM)
 

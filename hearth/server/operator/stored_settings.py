@@ -145,9 +145,7 @@ class LiveSettings:
                     *((("values", name), "SETTING_INVALID", text) for name, text in errors.items())
                 )
             key, nonce = self._runtime.settings.key, secrets.token_bytes(NONCE_BYTES)
-            content = encrypt_settings(
-                key, stored, nonce, legacy=self._runtime.has_legacy_readers()
-            )
+            content = encrypt_settings(key, stored, nonce)
             row = StoredSettings(id=1, revision=self._revision + 1, content=content)
             # Shielded: if the caller disappears, memory must still follow the disk.
             await asyncio.shield(self._runtime.save([row]))

@@ -4,7 +4,7 @@ import asyncio
 import secrets
 import sys
 from collections.abc import AsyncGenerator, Callable
-from contextlib import asynccontextmanager, suppress
+from contextlib import asynccontextmanager
 from importlib.util import find_spec
 
 from hearth.config import Config
@@ -17,7 +17,7 @@ from hearth.core.ports.errors import (
 )
 from hearth.net.gateway import saved_sessions
 from hearth.net.gateway.connection import Gateway
-from hearth.runtime.counters import PartitionCounters, adopt_legacy_counts
+from hearth.runtime.counters import PartitionCounters
 from hearth.runtime.runtime import Runtime
 from hearth.store.filesystem import read_or_empty
 from hearth.store.health import StoreHealth
@@ -134,8 +134,6 @@ def start_counter_sync(config: Config, runtime: Runtime, metrics: Metrics) -> St
             keeper = PartitionCounters(runtime.counters, cache, runtime.clock, runtime.partitions)
             register_counter_metric(metrics, lambda: keeper.last_error)
             await keeper.sync()
-            with suppress(StorageUnavailableError):
-                await adopt_legacy_counts(runtime.counters, cache, runtime.clock)
             await keeper.run()
 
     if config.storage.counters is not None:

@@ -5,10 +5,13 @@ import errno
 import json
 import os
 import socket
+from contextlib import suppress
 from itertools import permutations
 
 from hearth.config import Config
-from hearth.core.ports.errors import StorageOpenError
+from hearth.core.operator.releases import PREVIOUS_FORMAT, describe_outdated
+from hearth.core.operator.upgrade_notes import get_data_format
+from hearth.core.ports.errors import StorageOpenError, StorageUnreachableError
 from hearth.net.listeners import INHERITED, bind_sockets, unlink_unix_sockets
 from hearth.net.rest.trust_page import CA_FILE
 from hearth.net.tls.certificate import ServerCertificate
@@ -18,13 +21,14 @@ from hearth.server.storage.files import check_files
 from hearth.server.upgrades.migration import preflight_upgrade
 from hearth.server.workers.reexec import REPLACES_DATA_ENV
 from hearth.store.transfer.state import get_storage_layout, require_no_transfer
+from hearth.store.upgrades.metadata import StoredMetadata
 from hearth.util.hosts import split_host_port
 
 _LISTENING_ENV = "_HEARTH_LISTENING"
-"""The addresses of the running server. Earlier versions don't pass them."""
+"""The addresses of the running server."""
 
 _SETTINGS_ENV = "_HEARTH_STARTED_WITH"
-"""Some settings of the running server, in JSON. Earlier versions don't pass them."""
+"""Some settings of the running server, in JSON."""
 
 _FIXED_SETTINGS = ("server.data", "cluster.address", "cluster.name")
 """With other values, a start would succeed as an empty server, or fail only when it joins."""
@@ -58,6 +62,8 @@ def check_start(config: Config, *, is_cold_start: bool) -> None:
     _check_certificates(config)
     if is_cold_start:
         _check_new_addresses(config)
+    else:
+        _require_recent_workers(config)
     is_run_by_server = (
         not is_cold_start or _SETTINGS_ENV in os.environ or _LISTENING_ENV in os.environ
     )
@@ -75,6 +81,14 @@ def check_start(config: Config, *, is_cold_start: bool) -> None:
         require_newest_data(config)
     preflight_upgrade(config)
     asyncio.run(check_cache(config))
+
+
+def _require_recent_workers(config: Config) -> None:
+    """Refuse a reload in which this version would meet workers that it can't talk to."""
+    with suppress(StorageUnreachableError):  # The reload must work during an outage too.
+        schema = StoredMetadata(config.server.data, config.storage.metadata).schema()
+        if 0 < get_data_format(schema) < PREVIOUS_FORMAT:
+            raise StorageOpenError(describe_outdated("This server"))
 
 
 def _require_unchanged(config: Config, *names: str) -> None:

@@ -16,7 +16,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from hearth.server.upgrades.installation import get_executable
-from hearth.server.workers.reexec import dry_run, is_dry_run, own_command
+from hearth.server.workers.reexec import dry_run, own_command
 from hearth.util import kept_sockets, server_lock, signals
 
 logger = logging.getLogger(__name__)
@@ -142,8 +142,7 @@ def exec_on_restart(plan_file: Path) -> Generator[None]:
     _plan_file = plan_file
     _own_program = _identify_program()
     kept_sockets.receive()
-    if not is_dry_run():  # As an older version's child, it has the variable but no descriptor.
-        server_lock.receive()
+    server_lock.receive()
     is_passed = os.environ.get("LISTEN_PID") == str(os.getpid())
     count = int(os.environ.get("LISTEN_FDS", "0")) if is_passed else 0
     _spare_sockets[:] = [os.dup(_LISTEN_FDS_START + i) for i in range(count)]

@@ -50,9 +50,9 @@ class SupervisorHandover(Struct):
     passed: list[int]
     """The sockets that Hearth itself has inherited."""
     running: dict[int, WorkerProcess]
-    """Workers by PID, with the slot numbering that older versions expect."""
+    """Workers by PID. 0.2.0 shifts their slots."""
     places: dict[int, int] = {}
-    """The actual slot of each process. Older versions omit it."""
+    """The actual slot of each process."""
 
 
 class TopologyChangedError(Exception):
@@ -98,17 +98,10 @@ def adopt_sockets(
     return inherited, [[opened[fd] for fd in row] for row in handover.sockets]
 
 
-def adopt_workers(handover: SupervisorHandover, *, node: bool) -> dict[int, WorkerProcess]:
-    """Return the workers by PID.
-
-    Outside of clusters, older versions gave the first sockets to the leader, so the other workers'
-    slots were one lower.
-    """
+def adopt_workers(handover: SupervisorHandover) -> dict[int, WorkerProcess]:
+    """Return the workers by PID."""
     return {
-        pid: replace(
-            worker, slot=handover.places.get(pid, worker.slot + (worker.slot > 0 and not node))
-        )
-        for pid, worker in handover.running.items()
+        pid: replace(worker, slot=handover.places[pid]) for pid, worker in handover.running.items()
     }
 
 
@@ -117,19 +110,14 @@ def build_handover(
     sockets: Sequence[Sequence[socket.socket]],
     inherited: Iterable[socket.socket],
     workers: Mapping[int, WorkerProcess],
-    *,
-    node: bool,
 ) -> SupervisorHandover:
-    """Build the state for the next supervisor, which may be an older version."""
+    """Build the state for the next supervisor."""
     return SupervisorHandover(
         [*addresses],
         [[sock.fileno() for sock in row] for row in sockets],
         [sock.fileno() for sock in inherited],
-        {
-            pid: replace(sock, slot=sock.slot - (sock.slot > 1 and not node))
-            for pid, sock in workers.items()
-        },
-        {pid: sock.slot for pid, sock in workers.items()},
+        dict(workers),
+        {pid: worker.slot for pid, worker in workers.items()},
     )
 
 

@@ -166,7 +166,7 @@ class Supervisor:
             self._worker_sockets = bind_worker_sockets(addresses, self._inherited, size)
         else:
             self._inherited, self._worker_sockets = reexec.adopt_sockets(handover)
-            self._children = reexec.adopt_workers(handover, node=is_node)
+            self._children = reexec.adopt_workers(handover)
         # The leader borrows the first worker's sockets until the workers start.
         self._slot_sockets = [self._worker_sockets[0], *self._worker_sockets]
         # A slot holds two processes during a rolling restart, and each needs its own counters.
@@ -336,7 +336,6 @@ class Supervisor:
             self._worker_sockets,
             self._inherited,
             self._children,
-            node=self._is_node,
         )
         reexec.exec_successor(handover, _is_reload_canceled)
 
@@ -349,7 +348,6 @@ class Supervisor:
         for slot in range(len(self._slot_sockets)):
             if _is_reload_canceled():
                 return
-            # A slot can be empty, because the leader of earlier versions served clients itself.
             old_pids = [pid for pid, child in old_children.items() if child.slot == slot]
             if slot == LEADER_SLOT:
                 self._replace_leader(old_pids)

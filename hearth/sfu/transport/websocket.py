@@ -244,7 +244,7 @@ class WebSocketTransport(FrameViewer):
     # Sending
 
     def ping(self, token: int) -> None:
-        """Ask the page to echo a token. Older pages ignore that."""
+        """Ask the page to echo a token."""
         self._send("audio", MediaMessage(PING, serial=token).encode())
 
     def send_audio(

@@ -15,10 +15,9 @@ from hearth.core.ports.errors import DatabaseUnavailableError
 from hearth.store.sql.database import Database, SqlConnection
 from hearth.store.sql.migrate import find_unknown_migrations
 from hearth.store.sql.postgres import PostgresConnection, PostgresEngine
-from hearth.store.sql.postgres_claim import LEASE_AGE_SQL, ROW_AGE_SQL, FencingToken
+from hearth.store.sql.postgres_claim import ROW_AGE_SQL, FencingToken
 from hearth.store.sql.postgres_connection import RETRY_AFTER_S
 from hearth.store.sql.postgres_leases import PostgresLeaseStore, create_lease_tables, lock_cluster
-from hearth.store.sql.postgres_voters import read_voters
 from hearth.util.tcp_info import read_response_time_s
 
 T = TypeVar("T")
@@ -68,10 +67,6 @@ class PostgresClusterStore:
             connection.commit()
 
         return cls(await asyncio.to_thread(Database, engine, initialize))
-
-    async def voters(self) -> list[NodeAddress]:
-        """See `read_voters`."""
-        return await self._database.read(read_voters)
 
     async def read_clock(self) -> ClockReading:
         """Compare this machine's clock with the database's, and time the round trip."""
@@ -142,10 +137,7 @@ class PostgresClusterStore:
 
     async def listed_nodes(self, max_age_s: float) -> Mapping[NodeAddress, NodeRecord]:
         """See `DirectoryStore`."""
-        query = f"SELECT host, port, name FROM hearth_leaders WHERE {LEASE_AGE_SQL} < ?"  # noqa: S608
-        rows = await self._database.read(lambda c: c.all(query, (int(max_age_s),)))
-        leaders = {NodeAddress(host, port): NodeRecord(name) for host, port, name in rows}
-        return leaders | await self._read_reports("hearth_nodes", NodeRecord, max_age_s)
+        return await self._read_reports("hearth_nodes", NodeRecord, max_age_s)
 
     async def report_links(self, node: NodeAddress, report: LinkReport | None) -> None:
         """See `LinkStore`."""

@@ -1,8 +1,6 @@
 """Leases and the assignment of partitions in PostgreSQL. Migrations and backups exclude them."""
 
-import time
 from collections.abc import Callable, Collection, Mapping
-from math import inf
 from typing import Any, TypeVar
 
 from hearth.core.cluster.leases import (
@@ -31,9 +29,6 @@ T = TypeVar("T")
 LEASES_PER_RENEWAL = 16
 """How many leases a renewal reads on average. A larger cluster's nodes take turns, in effect."""
 
-OLDER_PEER_TTL_S = 600.0
-"""How long a node of an earlier version may still read the leases after it has left gossip."""
-
 _SCHEMA = (
     "CREATE TABLE hearth_leaders (id BIGINT PRIMARY KEY, name TEXT NOT NULL, host TEXT NOT NULL,"
     " port BIGINT NOT NULL, migrations BIGINT NOT NULL, has_broker BOOLEAN NOT NULL,"
@@ -57,16 +52,16 @@ SELECT json_agg(json_build_array(
 
 # Taking or freeing a partition adds one to the version. The rows are sent only if it has changed.
 # `renewed` is selected because PostgreSQL skips an unused CTE.
-# Parameters: state, holder, known version, whether to update the row, whether to read the leases.
+# Parameters: state, holder, known version, whether to read the leases.
 _RENEW_SQL = f"""
 WITH change AS (
     UPDATE hearth_leaders SET renewed_at = clock_timestamp(), state = greatest(state, ?1)
-    WHERE id = ?2 AND state < {_REVOKED} AND (state < ?1 OR ?4 = 1 OR {LEASE_CLOCK_SQL} IS NULL)
+    WHERE id = ?2 AND state < {_REVOKED} AND (state < ?1 OR {LEASE_CLOCK_SQL} IS NULL)
 ), renewal AS MATERIALIZED (
     SELECT setval({LEASE_CLOCK_SQL}, (1000 * extract(epoch FROM clock_timestamp()))::bigint)
     FROM hearth_leaders WHERE id = ?2 AND state < {_REVOKED}
 )
-SELECT CASE WHEN renewed < least(?2, 1) OR version <> ?3 OR ?5 = 1
+SELECT CASE WHEN renewed < least(?2, 1) OR version <> ?3 OR ?4 = 1
     THEN coalesce(({_LEASES_SQL}), '[]')
 END, renewed, version, CASE WHEN version <> ?3 THEN (
     SELECT json_agg(json_build_array(holder, epoch, is_clean) ORDER BY partition)
@@ -104,11 +99,6 @@ class PostgresLeaseStore:
         self._assignment = Assignment()
         self._leases: dict[int, Lease] = {}
         self._skippable_reads = 0
-        self._older_peer_at = -inf
-
-    def note_older_peer(self) -> None:
-        """Renew the lease's row as well for a while, because earlier versions read only that."""
-        self._older_peer_at = time.monotonic()
 
     async def register(
         self, name: str, address: NodeAddress, generation: Generation
@@ -149,8 +139,7 @@ class PostgresLeaseStore:
         own = self._leases.get(holder_id)
         is_changing = holder_id and (own is None or own.state is not state)
         reads_leases = bool(is_changing) or self._skippable_reads <= 0
-        updates_row = time.monotonic() - self._older_peer_at < OLDER_PEER_TTL_S
-        parameters = int(state), holder_id, assignment.version, int(updates_row), int(reads_leases)
+        parameters = int(state), holder_id, assignment.version, int(reads_leases)
         # This bypasses the write queue, where a change may be waiting for a lock.
         [(leases, _, version, rows)] = await self._database.read(
             lambda connection: connection.all(_RENEW_SQL, parameters)

@@ -1,4 +1,4 @@
-"""The election tables of versions with a single leader, which matter only during an upgrade."""
+"""Fences a leader of a version before partitions, which could otherwise write to migrated data."""
 
 import msgspec
 
@@ -6,10 +6,10 @@ from hearth.core.cluster.nodes import NodeAddress
 from hearth.store.sql.database import SqlConnection
 
 _ENDED = -1
-"""Stands in for the last elected leader. After a rollback, the next election replaces it."""
+"""Stands in for the last elected leader."""
 
 
-def read_voters(connection: SqlConnection) -> list[NodeAddress]:
+def _read_voters(connection: SqlConnection) -> list[NodeAddress]:
     """Return the nodes that could still elect a leader of such a version."""
     if not connection.one(
         "SELECT 1 WHERE to_regclass('hearth_places') IS NOT NULL"
@@ -23,7 +23,7 @@ def read_voters(connection: SqlConnection) -> list[NodeAddress]:
 
 def end_elections(connection: SqlConnection, address: NodeAddress) -> None:
     """Fence the last elected leader. The node at `address`, which never votes, is the quorum."""
-    if read_voters(connection):
+    if _read_voters(connection):
         voters = msgspec.json.encode([address]).decode()
         connection.execute("UPDATE hearth_voters SET n = n + 1, addresses = ?", (voters,))
         connection.execute(

@@ -15,7 +15,7 @@ import { refusals } from "./i18n/refusals.ts";
 import { LoadStatus, Placeholder } from "./parts/shell/LoadStatus.tsx";
 import { land, landingPath } from "./parts/shell/landing.ts";
 import { watchUpdates } from "./parts/shell/update.ts";
-import { Authorize, CodeLogin, Console, Entry, entryOf, Invite, isOpen, MailPage, Move, Recover, Settings, Setup, Sso, TalkButton, Trust, UseTemplate, VoiceCheck, Welcome, withoutSecret } from "./routes.ts";
+import { Authorize, CodeLogin, Console, Entry, entryOf, Invite, isOpen, MailPage, Move, Recover, Settings, Setup, Sso, TalkButton, Trust, UseTemplate, VoiceCheck, Welcome } from "./routes.ts";
 import { awaited, setAwaited, wanted } from "./store/oauth/awaited.ts";
 import { applyPrefs } from "./store/shell/prefs.ts";
 import { session } from "./store/users/session.ts";
@@ -167,8 +167,6 @@ function Splash(): JSX.Element {
 function start(): void {
   createRoot(keepLayoutInHistory);
   keepScrollPositions();
-  const safe = withoutSecret(path());
-  if (safe) navigate(safe, { replace: true });
   if (path() === "/" && !hash() && document.querySelector("meta[name=setup]")) navigate("/setup", { replace: true });
   applyPrefs();
   createRoot((dispose) =>

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { entryOf, withoutSecret } from "./routes.ts";
+import { entryOf } from "./routes.ts";
 
 test("codes behind the # open their page", () => {
   expect(entryOf("/", "claim=a-b_C")).toEqual({ kind: "claim", code: "a-b_C" });
@@ -14,6 +14,4 @@ test("codes behind the # open their page", () => {
 test("no path holds a secret", () => {
   expect(entryOf("/claim/x", "")).toBeNull();
   expect(entryOf("/reset/x", "")).toBeNull();
-  expect(withoutSecret("/reset/x")).toBe("/#reset=x");
-  expect(withoutSecret("/invite/x")).toBeNull();
 });

@@ -41,9 +41,3 @@ export function entryOf(path: string, hash: string): { kind: Kind; code: string 
   const page = /^\/(?:(login|register|forgot)|invite\/([\w-]+))\/?$/.exec(path);
   return page && { kind: (page[1] ?? "invite") as Kind, code: page[2] ?? "" };
 }
-
-/** Return the address without a secret in its path for links that an older client left in the address bar. */
-export function withoutSecret(path: string): string | null {
-  const found = /^\/(claim|reset)\/([\w-]+)\/?$/.exec(path);
-  return found && `/#${found[1]}=${found[2]}`;
-}

@@ -119,7 +119,7 @@ test("a gap is reported on every later page, until the search starts over", asyn
   expect([lastQuery().cursor, screen.queryByRole("alert")]).toEqual([undefined, null]);
 });
 
-test.each([404, 503, 200])("a community stays searchable when an older node causes a %i", async (status) => {
+test.each([503, 200])("a community stays searchable when an outage causes a %i", async (status) => {
   respond({ unavailable_ids: [GUILD], code: 0, message: "" }, status);
   for (let i = 0; i < 2; i += 1) respondWithPage({ total_results: 26 });
   await searchFrom(TEXT);
@@ -128,9 +128,9 @@ test.each([404, 503, 200])("a community stays searchable when an older node caus
   expect(screen.getByRole("article").textContent).toContain("my kiln");
 });
 
-test.each([404, 503])("after a %i, a search of everything covers the open community, and names the rest", async (status) => {
+test("in an outage, a search of everything covers the open community, and names the rest", async () => {
   respondWithPage();
-  respond({ code: 0, message: "" }, status);
+  respond({ code: 0, message: "" }, 503);
   for (let i = 0; i < 2; i += 1) respondWithPage({ total_results: 26 });
   await searchFrom(TEXT);
   await click("radio", "Everywhere");

@@ -119,18 +119,6 @@ test.each<[string, () => JSX.Element, string]>([
   expect([isAsking(), onClose.mock.calls.length]).toEqual([false, 1]);
 });
 
-test("Back to an older client's entry keeps the form's address", async () => {
-  navigate("/old");
-  history.replaceState(null, "");
-  navigate("/form");
-  render(form);
-  type("Pottery");
-  back();
-  fireEvent.click(await screen.findByText("Keep editing"));
-  await settle();
-  expect(location.pathname).toBe("/form");
-});
-
 test("the browser asks before it unloads typed text, and only then", () => {
   const mayUnload = () => dispatchEvent(new Event("beforeunload", { cancelable: true }));
   const { unmount } = render(poll);

@@ -27,7 +27,7 @@ from hearth.core.errors import (
     ApiError,
     ErrorSpec,
 )
-from hearth.core.operations import ANONYMOUS, OPERATIONS, SYSTEM
+from hearth.core.operations import ANONYMOUS, OPERATIONS
 from hearth.core.permissions import DEFAULT_PERMISSIONS, P
 from hearth.core.serialization import timestamp
 from hearth.core.users.presence import PresencePut
@@ -39,6 +39,7 @@ from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, 
 from tests.support.actions.attachments import uploaded_file
 from tests.support.actions.commands import BOT, OTHER, slash
 from tests.support.actions.interactions import InteractionEnv, play
+from tests.support.actions.presence import report_presence
 from tests.support.actions.sanctions import sanction, set_member
 from tests.support.actions.voice_messages import FLAG, SAID, sound
 from tests.support.samples.components import (
@@ -197,9 +198,7 @@ async def test_the_request_log_says_why_an_interaction_failed(play: InteractionE
     offline, subject, text = await failure()
     assert (offline, subject, "response was rejected" in text) == (False, "Command ping", True)
 
-    at = {"user_id": BOT, "session_id": "s", "client": "web"}
-    online = msgspec.convert({"status": "online"}, PresencePut)
-    await dispatch_operation(app.entry, OPERATIONS["set_session_presence"], SYSTEM, at, online)
+    await report_presence(app, BOT, PresencePut())
     await play.run()
     offline, _, text = await failure()
     assert (offline, "its code handles" in text) == (False, True)

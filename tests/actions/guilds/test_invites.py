@@ -31,6 +31,7 @@ from hearth.core.users.models import User
 from hearth.core.users.presence import PresencePut
 from hearth.runtime.dispatch import dispatch_operation
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
+from tests.support.actions.presence import report_presence
 
 DAN, EVE = 1004, 1005
 DAY_S = 24 * 3600
@@ -268,9 +269,8 @@ async def test_categories_cannot_have_invites(app: AppHarness) -> None:
 
 async def presence(app: AppHarness, user: int, session: str, status: str | None) -> None:
     """Report that a session of a user shows a status, or has ended."""
-    params: dict[str, int | str] = {"user_id": user, "session_id": session, "client": "web"}
     body = None if status is None else PresencePut(status=status)  # pyright: ignore
-    await dispatch_operation(app.leader, OPERATIONS["set_session_presence"], SYSTEM, params, body)
+    await report_presence(app, user, body, session)
     await app.leader.tasks.wait("presences")
     await settle()
 

@@ -181,7 +181,7 @@ async def test_without_an_index_members_are_found(app: AppHarness) -> None:
 
 
 @pytest.mark.parametrize("app", [3], indirect=True)
-async def test_an_older_leader_makes_the_answer_incomplete(
+async def test_a_failing_leader_makes_the_answer_incomplete(
     app: AppHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     await (await ImportedGuild.open(app)).write(ForeignUser(id=7 << 40, username="bobby"))

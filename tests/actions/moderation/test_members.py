@@ -20,6 +20,7 @@ from hearth.core.users.models import User
 from hearth.core.users.presence import PresencePut
 from hearth.runtime.dispatch import dispatch_operation
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
+from tests.support.actions.presence import report_presence
 
 DAN, EVE = 1004, 1005
 DAY_S = 86_400
@@ -149,9 +150,7 @@ async def test_filters_narrow_the_page_together(app: AppHarness) -> None:
 async def test_requests_and_connections_count_as_activity(app: AppHarness) -> None:
     runtime, first = app.leader, today(app.leader)
     await add(app, DAN, "dan")
-    session = {"user_id": DAN, "session_id": "s", "client": "web"}
-    shown = PresencePut(status="invisible")
-    await dispatch_operation(runtime, OPERATIONS["set_session_presence"], SYSTEM, session, shown)
+    await report_presence(app, DAN, PresencePut(status="invisible"))
     await rename(app, BOB, "Bo")
     assert await found(app, active_days=1) == ["dan", "bob"]
     await flush_last_seen(runtime)

@@ -18,12 +18,11 @@ from hearth.core.i18n.texts import pluralize
 from hearth.core.notifications.models import PREFERENCES_SETTING_KIND
 from hearth.core.notifications.push.errors import DELIVERY_ERRORS
 from hearth.core.notifications.push.ports import DeliveryResult
-from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.core.serialization import timestamp
 from hearth.core.users.presence import PresencePut, SessionPresence
 from hearth.core.users.settings import UserSetting
-from hearth.runtime.dispatch import dispatch_operation
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
+from tests.support.actions.presence import report_presence
 from tests.support.actions.push import DeviceEnv, dm, line_up, phones, say
 from tests.support.actions.scheduled_events import advance_to, plan
 from tests.support.harness import poll_until, wait_until
@@ -33,10 +32,7 @@ __all__ = ["phones"]
 
 async def show(app: AppHarness, user_id: int, **put: Any) -> None:
     """Let a client of a user come, and the user do something in it."""
-    params: dict[str, int | str] = {"user_id": user_id, "session_id": "s", "client": "desktop"}
-    await dispatch_operation(
-        app.leader, OPERATIONS["set_session_presence"], SYSTEM, params, PresencePut(**put)
-    )
+    await report_presence(app, user_id, PresencePut(**put), client="desktop")
     app.leader.activity.record(user_id)
 
 
@@ -655,10 +651,7 @@ async def test_old_notifications_are_not_sent_after_a_long_stop(app: AppHarness,
 
 
 async def test_activity_in_another_aggregate_counts(app: AppHarness) -> None:
-    params = {"user_id": BOB, "session_id": "s", "client": "web"}
-    await dispatch_operation(
-        app.leader, OPERATIONS["set_session_presence"], SYSTEM, params, PresencePut()
-    )
+    await report_presence(app, BOB, PresencePut())
     elsewhere, recipients = app.leader_of(CAT), RecipientCache(app.leader)
     elsewhere.activity.record(BOB)
     if app.cluster is not None:

@@ -22,13 +22,12 @@ from hearth.core.errors import (
     ErrorSpec,
 )
 from hearth.core.events.base import Event
-from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.core.users.models import User
 from hearth.core.users.presence import PresencePut
 from hearth.core.users.settings import UserSetting
-from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.moderation import dm_gate
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, AppHarness
+from tests.support.actions.presence import report_presence
 
 DAN, BOT = 1004, 1005
 """A user without a guild, and a bot."""
@@ -236,8 +235,7 @@ async def test_friends_and_requests_are_limited(app: AppHarness, monkeypatch: py
 
 async def show(app: AppHarness, who: int, status: str | None) -> None:
     put = None if status is None else PresencePut(status=status)
-    params: dict[str, int | str] = {"user_id": who, "session_id": "s", "client": "web"}
-    await dispatch_operation(app.entry, OPERATIONS["set_session_presence"], SYSTEM, params, put)
+    await report_presence(app, who, put)
     await asyncio.sleep(0)
 
 

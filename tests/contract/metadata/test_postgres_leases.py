@@ -274,15 +274,12 @@ async def test_a_rollback_needs_the_noted_snapshot_and_a_still_cluster(
         nodes.require_stopped(since=0)
 
 
-async def test_the_directory_lists_nodes_and_earlier_versions_leaders(
-    store: PostgresClusterStore,
-) -> None:
-    assert await store.leases.register("old", ONE, GENERATION)
+async def test_the_directory_lists_nodes(store: PostgresClusterStore) -> None:
     await store.list_node(TWO, NodeRecord("new"))
-    assert await store.listed_nodes(600) == {ONE: NodeRecord("old"), TWO: NodeRecord("new")}
+    assert await store.listed_nodes(600) == {TWO: NodeRecord("new")}
     assert await store.listed_nodes(0) == {}
     await store.list_node(TWO, None)
-    assert [*await store.listed_nodes(600)] == [ONE]
+    assert await store.listed_nodes(600) == {}
 
 
 async def test_link_reports_are_replaced_and_expire(store: PostgresClusterStore) -> None:
@@ -294,13 +291,8 @@ async def test_link_reports_are_replaced_and_expire(store: PostgresClusterStore)
     assert await store.link_reports(0) == {}
 
 
-@pytest.mark.parametrize("has_older_peer", [False, True])
-async def test_a_renewal_writes_a_row_only_for_earlier_versions(
-    address: str, store: PostgresClusterStore, has_older_peer: bool
-) -> None:
+async def test_a_renewal_writes_no_row(address: str, store: PostgresClusterStore) -> None:
     holder = await register(store)
-    if has_older_peer:
-        store.leases.note_older_peer()
     with psycopg.connect(address, autocommit=True) as sql:
         age = "UPDATE hearth_leaders SET renewed_at = '2000-01-01' RETURNING ctid, node_bits"
         [(row, bits)] = sql.execute(age)
@@ -308,7 +300,7 @@ async def test_a_renewal_writes_a_row_only_for_earlier_versions(
         assert (await store.leases.renew(0, LeaseState.READY)).leases[holder].age_s > 3600
         await store.leases.renew(holder, LeaseState.READY)
         assert not await store.leases.revoke(holder, 3600)
-        assert ([*sql.execute("SELECT ctid FROM hearth_leaders")] != [(row,)]) == has_older_peer
+        assert [*sql.execute("SELECT ctid FROM hearth_leaders")] == [(row,)]
 
 
 async def test_a_lease_outlives_its_sequence(address: str, store: PostgresClusterStore) -> None:

@@ -15,7 +15,7 @@ from hearth.config.sections import StorageConfig
 from hearth.core.cluster.partitions import PARTITIONS
 from hearth.core.ports.cache import CacheEntry, SharedCache
 from hearth.core.ports.errors import StorageOpenError
-from hearth.runtime.counters import PartitionCounters, PersistentCounters, adopt_legacy_counts
+from hearth.runtime.counters import PartitionCounters, PersistentCounters
 from hearth.runtime.partitions import LedPartitions
 from hearth.server.cluster.measurements import Measurements
 from hearth.server.storage.cache import open_cache, probe_cache
@@ -128,20 +128,6 @@ async def test_another_machine_continues_the_counts(cache: SharedCache) -> None:
     ]
     assert uploads.use(7, 11, 100, 5000)
     assert not uploads.use(7, 10, 100, 5000)
-
-
-async def test_counts_of_an_earlier_version_are_adopted_once(cache: SharedCache) -> None:
-    value = b'["slow_mode", [1, 2], 3, 1000000060.0, 1000000000.0]'
-    await cache.put("counters", [CacheEntry(b'["slow_mode", [1, 2]]', value, 600)])
-    for amount in 3, 4:
-        machine = Machine(cache)
-        assert await machine.saved()
-        await adopt_legacy_counts(machine.counters, cache, machine)
-        assert machine.counters.slow_mode.get((1, 2), 0)[:2] == (amount, 60)
-        machine.counters.slow_mode.use((1, 2), 1, 9, 0)
-        assert await machine.saved()
-    # After a rollback, that version stops saving if it finds anything but JSON there.
-    assert [value async for page in cache.scan("counters") for value in page] == []
 
 
 async def test_redis_can_neither_read_nor_change_values(valkey: Valkey) -> None:

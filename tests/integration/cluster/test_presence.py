@@ -4,7 +4,6 @@ from copy import copy
 
 import pytest
 
-from hearth.actions.users.presence import remove_temporary_members
 from hearth.core.guilds import partial
 from hearth.core.guilds.members import Member
 from hearth.net.gateway.connection import Gateway
@@ -255,21 +254,6 @@ async def test_a_session_costs_two_changes_and_a_post_none(workers: GossipWorker
         await workers.env.settle()
         await pass_time(workers, 61)
     assert workers.shared.rows_sent == 6
-
-
-async def test_guests_stay_while_an_older_node_may_have_them(workers: GossipWorkers) -> None:
-    env, presence = workers.env, workers.env.runtime.presence
-    await env.runtime.save([Member(guild_id=GUILD_ID, user_id=CAT, joined_at_ms=1, temporary=True)])
-    guild = await env.runtime.load_aggregate(GUILD_ID)
-    presence.has_older_peers = lambda: True
-    await remove_temporary_members(env.runtime)
-    await pass_time(workers, 301)
-    assert not presence.is_complete
-    presence.has_older_peers = lambda: False
-    await pass_time(workers, 1)
-    assert CAT in guild.snapshot.members
-    await pass_time(workers, 300)
-    assert CAT not in guild.snapshot.members
 
 
 async def test_leaving_a_guild_does_not_look_like_a_logout(workers: GossipWorkers) -> None:

@@ -8,17 +8,13 @@ from pathlib import Path
 import pytest
 
 from hearth.core.guilds.channels import Channel
-from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.core.users.presence import (
     MAX_PRESENCE_BATCH,
     PresencePut,
     SessionPresence,
-    SessionPresences,
 )
 from hearth.core.voice.models import VoiceState
 from hearth.net.gateway import audience
-from hearth.net.workers import leader
-from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.runtime import Runtime
 from tests.support.harness import wait_until
 from tests.support.integration.followers import InProcessMachine, in_process_machine, next_event
@@ -60,12 +56,6 @@ def seen(client: MemoryClient) -> list[tuple[int, str]]:
 def change(client: MemoryClient, status: str, *, quiet: bool = False) -> SessionPresence:
     put = None if status == "offline" else PresencePut(status=status)
     return SessionPresence(client.session.user_id, client.session.id, "web", put, quiet)
-
-
-async def send(runtime: Runtime, *changes: SessionPresence) -> None:
-    await dispatch_operation(
-        runtime, OPERATIONS["set_session_presences"], SYSTEM, {}, SessionPresences([*changes])
-    )
 
 
 async def test_changes_of_one_moment_keep_their_order(group: InProcessMachine) -> None:
@@ -116,15 +106,6 @@ async def test_presence_needs_no_leader_and_a_new_one_repeats_nothing(
     await group.replace_leader()
     await worker.confirmed()
     assert (seen(ann), shown(group.runtime)) == ([], {ANN: "online"})
-
-
-async def test_an_older_workers_users_are_online_until_it_is_lost(group, monkeypatch) -> None:
-    monkeypatch.setattr(leader, "OFFLINE_DELAY_S", 0.0)
-    ann, older = await (await group.follower()).connect(ANN), await group.follower(2)
-    await send(older.runtime, SessionPresence(BOB, "s", "web", PresencePut()))
-    await wait_until(lambda: seen(ann) == [(BOB, "online")])
-    await older.cut()
-    await wait_until(lambda: seen(ann) == [(BOB, "offline")])
 
 
 async def test_a_lost_workers_users_leave_their_calls(group: InProcessMachine) -> None:
@@ -191,7 +172,7 @@ async def test_ready_has_a_friends_change_during_the_login(gateway_env: GatewayE
     gate = CallBarrier(gateway_env, "ready_data")
     bob.say((2, {"token": "token12", "properties": {}}))
     await gate.reached.wait()
-    await send(gateway_env.runtime, change(cat, "dnd"))
+    gateway_env.runtime.presence.report(change(cat, "dnd"))
     gate.open()
     assert [each["status"] for each in (await next_event(bob, "READY"))["presences"]] == ["dnd"]
 
@@ -202,7 +183,8 @@ async def test_a_quiet_change_causes_no_event(gateway_env: GatewayEnv) -> None:
     ann.take()
     # Cat is no member.
     changes = change(ann, "dnd", quiet=True), change(cat, "idle"), change(bob, "offline")
-    await send(gateway_env.runtime, *changes)
+    for each in changes:
+        gateway_env.runtime.presence.report(each)
     await gateway_env.settle()
     assert (seen(ann), shown(gateway_env.runtime)) == ([(BOB, "offline")], {ANN: "dnd"})
 
@@ -213,7 +195,7 @@ async def test_a_new_friend_gets_a_status_that_changes_meanwhile(gateway_env: Ga
     gate = CallBarrier(gateway_env, "commit", before=True)
     accepting = asyncio.ensure_future(gateway_env.call("create_relationship", CAT, {}, user_id=BOB))
     await gate.reached.wait()
-    await send(gateway_env.runtime, change(cat, "dnd"))
+    gateway_env.runtime.presence.report(change(cat, "dnd"))
     gate.open()
     await accepting
     await gateway_env.settle()
@@ -222,7 +204,8 @@ async def test_a_new_friend_gets_a_status_that_changes_meanwhile(gateway_env: Ga
 
 async def test_a_guild_that_loads_later_has_its_presences(gateway_env: GatewayEnv) -> None:
     await gateway_env.guild(FAR, BOB)
-    await send(gateway_env.runtime, SessionPresence(BOB, "s", "web", PresencePut(status="dnd")))
+    gateway_env.runtime.presence.report(SessionPresence(BOB, "s", "web", PresencePut(status="dnd")))
+    gateway_env.runtime.presence.set_member(BOB, FAR, is_member=True)
     assert FAR not in gateway_env.runtime.aggregates
     assert (await gateway_env.runtime.load_aggregate(FAR)).snapshot.presences[BOB].status == "dnd"
 
@@ -236,6 +219,6 @@ async def test_a_bot_gets_the_presences_of_a_large_guild(
     bot = await gateway_env.connect(f"token{BOT}", intents=1 | 1 << 8)
     ann.take()
     bot.take()
-    await send(gateway_env.runtime, change(bob, "idle"))
+    gateway_env.runtime.presence.report(change(bob, "idle"))
     await gateway_env.settle()
     assert (seen(ann), seen(bot)) == ([], [(BOB, "idle")])

@@ -325,14 +325,6 @@ async def test_silence_during_a_handover_loses_no_push(scene: Scene, what: str) 
     assert pushes + await scene.pushes() == [KINDS[what]]
 
 
-async def test_an_older_leader_learns_of_a_dropped_page(scene: Scene) -> None:
-    page = await scene.open()
-    page.cut()
-    await scene.pushes(20)
-    (row,) = scene.env.runtime.presence.table.rows(BOB)
-    assert row.records[0].last_seen_ms  # It ignores `silent_ms`.
-
-
 async def test_a_restart_repeats_nothing_that_was_confirmed(scene: Scene) -> None:
     await scene.open()
     await scene.cause("dm")

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from hearth.core.operator.releases import PREVIOUS_FORMAT, PREVIOUS_MIGRATION_COUNT
 from hearth.core.users.relationships import RelationshipType
 from hearth.store.upgrades.metadata import StoredMetadata, known_schema
 from tests.support import earlier_versions
@@ -21,9 +22,8 @@ from tests.support.earlier_versions import (
     TEXTS,
     history,
 )
-from tests.support.harness import Client, Gateway, Server
+from tests.support.harness import Client, Gateway, Server, wait_until
 from tests.support.integration.guilds import GuildEnv
-from tests.support.services import cassandra
 from tests.support.services.s3 import S3Server
 from tests.support.variants import variants
 
@@ -126,14 +126,12 @@ async def test_an_upgrade_keeps_sessions_and_loses_no_event(
         server.kill()
 
 
-@pytest.mark.parametrize("previous", variants(LAST_RELEASE, RELEASES[50]), indirect=True)
 @pytest.mark.parametrize("order", variants("leader last", "leader first"))
 async def test_a_cluster_upgrades_node_by_node_and_loses_no_message(
     tmp_path: Path, s3: S3Server, previous: tuple[str, ...], order: str
 ) -> None:
     """People chat on every node throughout, and the cluster takes a message after each step."""
     nodes = await cluster(tmp_path, s3, count=3)
-    cassandra.allow_first_format()
     async with AsyncExitStack() as stack:
         for node in nodes:
             node.prefix = previous
@@ -149,7 +147,7 @@ async def test_a_cluster_upgrades_node_by_node_and_loses_no_message(
         expected = [*TEXTS, *FILES]
         in_turn = sorted(nodes, key=lambda item: item is first, reverse=order == "leader first")
         crowd = ClusterGuild(nodes)
-        await asyncio.to_thread(crowd.gather)  # Format 50 has one leader, so it never balances.
+        await asyncio.to_thread(crowd.gather)
         traffic = await crowd.traffic()
         async with traffic.running():
             for node in in_turn:
@@ -167,3 +165,29 @@ async def test_a_cluster_upgrades_node_by_node_and_loses_no_message(
             assert not (node.data / "messages").exists()
             assert "Traceback" not in node.log.read_text()
         assert (await coordinator(nodes)).admin_call("check_storage")["faults"] == []
+
+
+def test_the_previous_release_is_the_last_one() -> None:
+    assert max(RELEASES) == PREVIOUS_FORMAT
+    migrations = earlier_versions.cached_source(LAST_RELEASE) / "hearth/store/migrations"
+    assert len([*migrations.glob("*.sql")]) == PREVIOUS_MIGRATION_COUNT
+
+
+@pytest.mark.parametrize("previous", [RELEASES[76]], indirect=True)
+async def test_an_older_node_is_refused_and_a_full_stop_loses_no_message(
+    tmp_path: Path, s3: S3Server, previous: tuple[str, ...]
+) -> None:
+    old, new = nodes = await cluster(tmp_path, s3, count=2)
+    async with AsyncExitStack() as stack:
+        for node in nodes:
+            stack.callback(kill, node)
+        old.prefix = previous
+        await start_all([old])
+        lived = await earlier_versions.populate(old)
+        starting = asyncio.ensure_future(start_all([new]))
+        refusal = "runs a version before 0.2.0. Stop all processes, then start the new version."
+        await wait_until(lambda: new.log.exists() and refusal in new.log.read_text())
+        assert await history(old, lived) == [*TEXTS, *FILES]
+        assert await asyncio.to_thread(old.stop) == 0
+        await starting
+        assert await history(new, lived) == [*TEXTS, *FILES]

@@ -4,11 +4,9 @@ import asyncio
 from collections.abc import AsyncIterator, Iterator
 from typing import Any
 
-import msgspec
 import pytest
 
 from hearth.net.voice.protocol import RATE_LIMIT
-from hearth.net.workers.voice_relay import VOICE_SOCKET
 from tests.support.dave.caller import until, wait_for_group
 from tests.support.dave.library_bots import opus_tone
 from tests.support.harness import Server
@@ -208,18 +206,3 @@ async def test_plain_frames_and_rate_limits_with_workers(with_workers: VoiceGuil
         await wait_for_group(third, *others)
     await third.respond(*[(23, {"transition_id": 1})] * 5)
     assert await third.close_code() == 4021
-
-
-async def test_a_client_behind_an_older_node_stays_unencrypted(with_workers: VoiceGuild) -> None:
-    """Such a node drops DAVE's messages, and its preamble has only three fields."""
-    talk, env = with_workers, with_workers.guild_env
-    ann, bob = await join(talk), await talk.bot(env.bob)
-    await bob.join(talk.channel)
-    preamble = msgspec.msgpack.encode(["127.0.0.1", "127.0.0.1", ""])
-    identify = msgspec.json.encode({"op": 0, "d": bob.identity() | {"dave_json": True}})
-    frame = b"\x81\xfe" + len(identify).to_bytes(2) + bytes(4) + identify
-    _, writer = await asyncio.open_unix_connection(env.server.data / VOICE_SOCKET)
-    writer.write(len(preamble).to_bytes(4) + preamble + frame)
-    await until(lambda: not ann.status["encrypted"])
-    assert (ann.status["reason"], ann.status["user_ids"]) == ("client", [str(env.bob.id)])
-    writer.close()

@@ -11,15 +11,13 @@ import msgspec
 import pytest
 
 from hearth.core.cluster.partitions import PARTITIONS
-from hearth.core.commits import decode_commit
-from hearth.core.fingerprints import fingerprint_format
 from hearth.core.messages.log import JournalRow, MessageLog
 from hearth.core.ports.workers import LocalPlacement
 from hearth.net.cluster.bus import replay
 from hearth.net.cluster.remote_log import RemoteLog
 from hearth.net.gateway.connection import Gateway
 from hearth.net.workers import follower as follower_module
-from hearth.net.workers.connection import FrameKind, RpcConnection
+from hearth.net.workers.connection import FrameKind
 from hearth.net.workers.follower import LeaderClient
 from hearth.net.workers.leader import Leader, LeaderBus
 from hearth.net.workers.resync import ReplicaSync
@@ -207,47 +205,6 @@ async def test_sessions_identify_again_if_events_cannot_be_repeated(
     await machine.replace_leader(migrations=2 if lost == "version" else 1)
     await wait_until(lambda: INVALID_SESSION in bob.ops())
     assert "MESSAGE_CREATE" not in [name for _, name, _ in bob.told]
-
-
-async def test_a_worker_of_an_earlier_version_gets_single_commits(machine: Machine) -> None:
-    heard: list[tuple[FrameKind, bytes]] = []
-    wire = RpcConnection(lambda _, kind, number, data: heard.append((kind, data)), lambda _: None)
-    await asyncio.get_running_loop().create_unix_connection(lambda: wire, str(machine.path))
-    await wire.request(FrameKind.HELLO, (1).to_bytes(2))
-    await machine.say("one")
-    await wire.request(FrameKind.UNREADY)
-    assert {kind for kind, _ in heard} == {FrameKind.COMMIT}
-    assert [event.message.content for _, data in heard for event in decode_commit(data).events] == [
-        "one"
-    ]
-    await wire.close()
-
-
-async def test_nothing_is_repeated_after_a_leader_of_an_earlier_version(machine: Machine) -> None:
-    """That leader names no rows, so the worker cannot know which messages it has."""
-    bob = await machine.connect()
-    await machine.cut()
-    await machine.say("one")
-    wires: list[RpcConnection] = []
-
-    def hear(wire: RpcConnection, kind: FrameKind, number: int, data: bytes) -> None:
-        if kind is FrameKind.HELLO:
-            assert int.from_bytes(data) == 1
-            wires.append(wire)
-            earlier = "", False, True, 1, fingerprint_format()  # `Told` without its row.
-            wire.send(FrameKind.ANSWER, msgspec.msgpack.encode(earlier), number)
-
-    loop = asyncio.get_running_loop()
-    async with await loop.create_unix_server(
-        lambda: RpcConnection(hear, lambda _: None), str(machine.path)
-    ) as server:
-        await wait_until(lambda: machine.line.is_synced)
-        server.close()
-        await wires[0].close()  # From Python 3.12 on, the block waits for its connections.
-    await machine.replace_leader()
-    await machine.say("two")
-    await machine.level()
-    assert messages(bob) == [("CREATE", "two")]
 
 
 def send_unknown_commit(machine: Machine, aggregate_id: int, n: int, part: str = "saved") -> None:

@@ -21,7 +21,7 @@ from hearth.server.workers.partial_replicas import MAX_REPLICATED_MEMBERSHIPS
 from hearth.server.workers.standby import MIN_MEMBERS
 from tests.support.cli import hearth
 from tests.support.cluster.voice_traffic import Caller, run_call, wait_for_audio
-from tests.support.earlier_versions import RELEASES, check_out, write_executable
+from tests.support.earlier_versions import LAST_RELEASE, RELEASES, check_out, write_executable
 from tests.support.fork_server import override_constants
 from tests.support.harness import (
     METRICS_HEADERS,
@@ -426,10 +426,27 @@ async def test_released_workers_hand_their_sessions_to_this_version(tmp_path: Pa
     server = Server(
         tmp_path / "data", HEARTH_SERVER_WORKERS=str(WORKERS), HEARTH_EXECUTABLE=program
     )
-    server.prefix = check_out(RELEASES[58])
+    server.prefix = check_out(LAST_RELEASE)
     guild_env = GuildEnv(server.start())
     try:
         await check_reload(guild_env)
+    finally:
+        await asyncio.gather(*(client.close() for client in guild_env.clients))
+        server.kill()
+
+
+async def test_a_reload_from_an_older_release_is_refused(tmp_path: Path) -> None:
+    program = str(write_executable(tmp_path / "hearth", ROOT))
+    server = Server(tmp_path / "data", HEARTH_SERVER_WORKERS="2", HEARTH_EXECUTABLE=program)
+    server.prefix = check_out(RELEASES[76])
+    guild_env = GuildEnv(server.start())
+    try:
+        before = workers(server)
+        server.process.send_signal(signal.SIGHUP)
+        await wait_until(lambda: "workers not replaced" in server.log.read_text())
+        assert "Stop all processes, then start the new version." in server.log.read_text()
+        await guild_env.say(guild_env.ann, "The old version goes on serving.")
+        assert workers(server) == before
     finally:
         await asyncio.gather(*(client.close() for client in guild_env.clients))
         server.kill()

@@ -101,8 +101,8 @@ UNMEASURED = {
     """,
     "It serves the sessions of a gateway, which the sweep doesn't have.": """
         announce_direct_reports, announce_retention_rules, end_temporary_stay, fetch_roster,
-        find_activity, poll_member_lists, record_activity, resync_users, set_session_presence,
-        set_session_presences, show_alerts, show_presence, start_session
+        find_activity, poll_member_lists, record_activity, resync_users,
+        show_alerts, start_session
     """,
     "It serves another process of a cluster.": "claim_upload, save_last_seen",
     "It continues an interrupted or refused step.": """

@@ -154,7 +154,7 @@ REFUSED: list[tuple[type[Any], dict[str, Any], dict[str, list[str]]]] = [
         {"communication_disabled_until": ["DATE_TIME_TYPE_PARSE"]},
     ),
     (LoginForm, {}, {"login": REQUIRED, "password": REQUIRED}),
-    (LoginForm, {"email": "ann"}, {"password": REQUIRED}),
+    (LoginForm, {"login": "ann"}, {"password": REQUIRED}),
     (LoginForm, {"login": "ann", "password": "x" * 1025}, {"password": LENGTH}),
 ]
 

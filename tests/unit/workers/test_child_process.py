@@ -96,7 +96,7 @@ def test_a_child_takes_the_signals_that_its_parent_holds(setup: str) -> None:
     mask = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGTERM, signal.SIGALRM})
     try:
         signal.raise_signal(signal.SIGALRM)
-        output, _ = child_process.run([sys.executable, "-c", script])
+        output, _ = child_process.run([sys.executable, "-c", script, str(os.getpid())])
         assert signal.sigtimedwait({signal.SIGALRM}, 0)
     finally:
         signal.pthread_sigmask(signal.SIG_SETMASK, mask)

@@ -68,12 +68,7 @@ async def _request_lease(
     runtime: Runtime, upload: PendingUpload, request: LeaseRequest
 ) -> LeaseStatus:
     params = {"user_id": upload.user_id, "upload_filename": upload.name}
-    try:
-        return await dispatch(runtime, lease_upload, SYSTEM, params, request)
-    except ApiError as exc:
-        if exc.error is not SHUTTING_DOWN:
-            raise
-        return LeaseStatus()  # During a rolling upgrade, the leader may have no leases yet.
+    return await dispatch(runtime, lease_upload, SYSTEM, params, request)
 
 
 async def is_finishing(runtime: Runtime, upload: PendingUpload) -> bool:

@@ -219,16 +219,15 @@ async def _render_visible(scope: HumanScope, gifs: Sequence[Gif]) -> list[GifObj
 
 def _source_url(scope: HumanScope, gif: Gif, file: StoredFile | None) -> str | None:
     settings, wall_s = scope.runtime.settings, int(scope.runtime.clock.wall())
-    legacy = scope.runtime.has_legacy_readers()
     if file is not None:
         path = sign_attachment_path(settings.key, wall_s, file.channel_id, file.id, file.filename)
     elif settings.direct_gifs and settings.direct_gifs.is_gif(gif.thumbnail_url or gif.url or ""):
         return gif.thumbnail_url or gif.url
     elif gif.thumbnail_url is not None:
-        path = "gifs/" + proxy_token(settings.key, wall_s, gif.thumbnail_url, None, legacy=legacy)
+        path = "gifs/" + proxy_token(settings.key, wall_s, gif.thumbnail_url, None)
     elif gif.url is not None:
         user_id = scope.caller.user_id
-        path = "gifs/" + proxy_token(settings.key, wall_s, gif.url, user_id, legacy=legacy)
+        path = "gifs/" + proxy_token(settings.key, wall_s, gif.url, user_id)
     else:
         return None
     return f"{settings.origin}/media/{path}"

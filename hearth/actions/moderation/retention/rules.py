@@ -158,7 +158,6 @@ async def _commit_rule(scope: GuildScope, form: RetentionForm) -> None:
     before, limits = await _load_editable_rule(scope), form.to_limits()
     if limits == before.limits:
         return
-    # Always an upsert: a published deletion would have a type that older workers can't decode.
     after = before.with_limits(limits, scope.runtime.make_id(), scope.caller.user_id or None)
     audit = replace(rule_audit(before, after), id=after.revision)
     action = ModeratorAction(

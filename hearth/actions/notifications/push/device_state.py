@@ -23,20 +23,11 @@ CALL_TIMEOUT_S = 2.0
 """Shorter than a failover, because each waiting call blocks one of the outbox's slots."""
 
 
-class ChannelBadge(Struct, frozen=True, gc=False):
-    """One channel's part of a badge, which only older versions send."""
-
-    channel_id: int
-    last_id: int
-    count: int
-
-
 class DevicePush(Struct):
     """A notification for one device."""
 
     device: Device
     notification: Notification
-    badges: list[ChannelBadge] = []
 
 
 async def prepare_push(runtime: Runtime, push: DevicePush) -> Notification | None:

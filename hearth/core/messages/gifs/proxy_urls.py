@@ -24,15 +24,13 @@ def gif_key(identity: bytes) -> str:
     return sha256(identity).hexdigest()[:24]
 
 
-def proxy_token(
-    key: bytes, wall_s: int, url: str, user_id: int | None, *, legacy: bool = False
-) -> str:
+def proxy_token(key: bytes, wall_s: int, url: str, user_id: int | None) -> str:
     """Return the TOKEN of `/media/gifs/TOKEN`. It is stable for an hour, for browser caches."""
     target = msgspec.json.encode(
         ProxyTarget(url, user_id, wall_s - wall_s % HOUR_S + SIGNED_URL_TTL_S)
     )
     nonce = keyed_hash(key, f"{_PURPOSE} nonce", target)[:NONCE_BYTES]
-    return seal_ticket(key, _PURPOSE, target, nonce, legacy=legacy)
+    return seal_ticket(key, _PURPOSE, target, nonce)
 
 
 def proxy_target(key: bytes, token: str) -> ProxyTarget | None:

@@ -28,7 +28,7 @@ class Notification(Struct, frozen=True, gc=False, kw_only=True, omit_defaults=Tr
     dismiss: tuple[tuple[str, int], ...] = ()
     """Other tags that were read elsewhere, and when. The device closes their notifications."""
     is_missed_call: bool = False
-    """A missed call is delivered like a DM. Older nodes would reject a new `kind`."""
+    """A missed call is delivered like a DM."""
 
     @property
     def device_kind(self) -> str:

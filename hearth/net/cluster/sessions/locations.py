@@ -36,7 +36,7 @@ class Location(Struct, frozen=True, array_like=True):
 
     @property
     def moves(self) -> int:
-        """Grows with every claim. It ends the nonce, which earlier versions pass on whole."""
+        """Grows with every claim. It ends the nonce."""
         return int.from_bytes(self.nonce[_RANDOM_BYTES:])
 
 

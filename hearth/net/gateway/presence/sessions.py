@@ -69,7 +69,7 @@ class PresenceHandler:
     def announce(self, session: Session, *, gone: bool = False) -> asyncio.Future[None]:
         """Publish a session's presence, or that it is `gone`. Never cancel the result."""
         last_seen_ms = 0
-        # A detached session has lost its client. Older leaders need this even if it confirms.
+        # A detached session has lost its client.
         if gone and session in self._hub.detached:
             silent_s = self._runtime.clock.now() - session.detached_at + HEARTBEAT_TIMEOUT_S
             last_seen_ms = self._runtime.wall_ms() - int(silent_s * 1000)

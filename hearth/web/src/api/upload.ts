@@ -71,11 +71,6 @@ export async function sendRest(name: string, transfer: Transfer): Promise<void> 
     const chunk = file.slice(transfer.offset, transfer.offset + chunkBytes);
     const headers = { ...PATCH, "Upload-Offset": String(transfer.offset) };
     const response = await send("PATCH", pathOf(name), headers, chunk, transfer);
-    if (response.status === 404 && !response.getResponseHeader("Tus-Resumable")) {
-      // During a rolling upgrade, a node may not speak tus yet.
-      transfer.offset = 0;
-      return requireSuccess(await send("PUT", pathOf(name), BINARY, file, transfer));
-    }
     requireSuccess(response);
     transfer.offset = parseOffset(response.getResponseHeader("Upload-Offset"));
     transfer.stalls = 0;

@@ -100,13 +100,6 @@ test("another tab may replace the stored parts during a login", async () => {
   expect(guilds).toEqual([{ id: "1", name: "Den" }]);
 });
 
-test("an older server sends whole communities", async () => {
-  await openPage();
-  ready();
-  expect(guilds).toEqual([{ id: "1" }]);
-  expect(loseSession()).toEqual([]);
-});
-
 test.each(["{", "null", "7", JSON.stringify({ ["x".repeat(20_000)]: "{}" })])(
   "an unreadable cache is empty (%#)",
   async (text) => {

@@ -23,7 +23,6 @@ export interface Payload {
 
 export const OP = { DISPATCH: 0, HEARTBEAT: 1, IDENTIFY: 2, RESUME: 6, RECONNECT: 7, INVALID: 9, HELLO: 10, ACK: 11 };
 export const READ_MARKS = 100;
-const UNKNOWN_OPCODE = 4001;
 const LONGEST_WAIT_MS = 15_000;
 /** Longest pause before IDENTIFY is repeated. */
 const REFUSED_MS = 1_500;
@@ -52,8 +51,6 @@ export class Machine {
   spreadMs = 0;
   /** Whether the server has queued this socket as that of a hidden page. */
   private isQueuedLast = false;
-  /** Whether this session has met a node of an earlier version. */
-  hasOldServer = false;
   readonly url: string;
   private readonly identify: Record<string, unknown>;
   private readonly random: () => number;
@@ -128,7 +125,6 @@ export class Machine {
       this.state = "over";
       return [{ do: "state", state: "over" }, { do: "void", reason }];
     }
-    if (code === UNKNOWN_OPCODE) this.hasOldServer = true;
     if (SESSION_GONE.has(code)) this.forget();
     const [from, to] = RETURN[this.priority()].slice(announcedMs === undefined ? 2 : 0) as [number, number];
     this.line.retry(now, (announcedMs ?? this.spreadMs) * (from + (to - from) * this.random()));
@@ -245,6 +241,5 @@ export class Machine {
 
   private forget(): void {
     this.session = this.seq = null;
-    this.hasOldServer = false;
   }
 }

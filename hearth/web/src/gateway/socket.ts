@@ -57,7 +57,7 @@ export class Connection {
 
   /** Send read marks. Return false if this connection cannot take them. */
   sendReadMarks(d: unknown): boolean {
-    const canSend = this.machine.state === "ready" && !this.machine.hasOldServer;
+    const canSend = this.machine.state === "ready";
     if (canSend) this.send(READ_MARKS, d);
     return canSend;
   }

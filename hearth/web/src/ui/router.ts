@@ -158,9 +158,8 @@ function keepBelowList(entry: Entry): void {
 }
 
 addEventListener("popstate", () => {
-  // An entry without an index is a fragment that the user has just typed, or lies behind: an older client made it.
-  const isNew = location.pathname === path() && location.hash.slice(1) !== hash();
-  const steps = (state().index ?? index + (isNew ? 1 : -1)) - index;
+  // An entry without an index is a fragment that the user has just typed.
+  const steps = (state().index ?? index + 1) - index;
   index += steps;
   if (leaving) {
     leaves(false);

@@ -19,7 +19,7 @@ from hearth.actions.messages.files.garbage_collection import (
 )
 from hearth.actions.messages.files.upload_parts import PART_GRACE_S
 from hearth.actions.operator.account_deletion import erase_user
-from hearth.core.errors import SHUTTING_DOWN, ApiError
+from hearth.core.errors import ApiError
 from hearth.core.messages.files.attachments import MediaLimits
 from hearth.core.messages.files.image_processor import InvalidImageError
 from hearth.core.operations import SYSTEM
@@ -420,15 +420,6 @@ async def test_a_finish_stops_with_its_upload(
     await app.entry.tasks.wait("finish-upload")
     upload = await app.leader.metadata.upload(name)
     assert upload is None or upload.blob is None
-
-
-async def test_a_leader_of_an_earlier_version_finishes_uploads(
-    app: AppHarness, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(finishing, "dispatch", AsyncMock(side_effect=ApiError(SHUTTING_DOWN)))
-    name, _ = await start_upload(app)
-    assert await patch(app, name, 2, b"llo") == 204
-    assert await post_upload(app, name) == b"hello"
 
 
 async def test_parts_of_an_earlier_version_continue_on_the_local_disk(app: AppHarness) -> None:

@@ -54,7 +54,7 @@ class DigestReader:
                 self._waking -= Counter(topics)
 
     def on_leader_change(self, partitions: Set[int]) -> None:
-        """Stop waiting for digests that are lost, or that an older version doesn't write."""
+        """Stop waiting for digests that are lost."""
         self.wake(replica.id for replica in self._replicas.in_partitions(partitions))
 
     def _on_full_entry(self, replica: Replica, entry: Entry) -> None:

@@ -82,7 +82,7 @@ test("a mention stays readable offline, after a gap that the next page closes", 
   expect([stretches[TEXT]?.ids, stretches[TEXT]?.gapAfter]).toEqual([[M1], undefined]);
 });
 
-test("a resume repeats a lost command, and an older node ends the focus", () => {
+test("a resume repeats a lost command, and a recovered session ends the focus", () => {
   const confirmed = sent()?.nonce ?? 0;
   go(TEXT);
   vi.advanceTimersByTime(2000);

@@ -49,7 +49,7 @@ let nonce = 0;
 let confirmedNonce: number | undefined;
 /** Whether the server has withheld presences, and has yet to send all of them. */
 let lacksPresences = false;
-/** The focus that awaits confirmation. An older server never answers, and so gets only one. */
+/** The focus that awaits confirmation. */
 const [pending, setPending] = createSignal<Viewed>();
 const [lastSent, setLastSent] = createSignal("");
 const [isThrottled, setThrottled] = createSignal(false);
@@ -155,7 +155,7 @@ const store = {
     },
     RESUMED(d: { focus?: number }) {
       if (d.focus !== confirmedNonce) {
-        // An older node has taken over the session, without its pending unread marks.
+        // The session was recovered after a crash, without its pending unread marks.
         for (const id of Object.keys(channels)) if (!isLive(id)) markStale(id);
         reset(d.focus);
       } else if (pending()) {
@@ -172,7 +172,7 @@ const store = {
       lacksPresences = false;
     },
     FOCUS_UPDATE(d: { nonce: number; quiet_ms: Record<Id, number>; presences_paused?: boolean }) {
-      // An older node has taken over the session, and doesn't know what the page has missed.
+      // The session was recovered after a crash, so the server doesn't know what the page has missed.
       if (lacksPresences && !d.presences_paused) connection?.replaceSession();
       lacksPresences = Boolean(d.presences_paused);
       const next = pending();

@@ -53,7 +53,7 @@ async function hasResultsElsewhere(): Promise<boolean | undefined> {
   return reply && !reply.unavailable_ids?.length && !reply.indexing_ids?.length ? false : undefined;
 }
 
-/** Fetch a page. During a rolling upgrade, a node may know only the routes for one guild or DM. */
+/** Fetch a page. During an outage, the route for one guild or DM may still work. */
 async function fetchPage(): Promise<Found> {
   const { text, filters, sort, page } = search;
   const scope = search.everywhere ? null : search.scope;
@@ -66,7 +66,7 @@ async function fetchPage(): Promise<Found> {
     const found = await request<Found>("GET", "/users/@me/messages/search", { query: { ...query, ...within, cursor, nsfw_guild_id: confirmed } });
     if (!scope || !found.unavailable_ids?.length) return found;
   } catch (error) {
-    if (!(error instanceof Refusal && [404, 503].includes(error.status))) throw error;
+    if (!(error instanceof Refusal && error.status === 503)) throw error;
     // One place's results can't continue those of all places.
     if (!scope && page) throw new Error(words.notEverywhere);
   }

@@ -43,7 +43,7 @@ export async function lookUpUsers(kind: Kind, typed: string, channel: Channel | 
     const found = reply.users.map(({ user, nick }) => ({ id: user.id, nick }));
     return { users: [...found, ...nicknamed], isComplete: reply.is_complete };
   } catch {
-    // During a rolling upgrade, a node may lack the route.
+    // During an outage, offer the users that are loaded.
     const guildIds = channel ? [guildId ?? ""] : Object.keys(guilds);
     const loaded = [myId(), ...guildIds.flatMap((id) => Object.keys(members[id] ?? {})), ...dmRecipients(channel)];
     return { users: loaded.map((id) => ({ id })), isComplete: false };

@@ -538,7 +538,7 @@ export type Localized = { default: string; localizations?: { [key: string]: stri
 
 export type LocationObject = { location: string };
 
-export type Login = { login?: string; password?: string; undelete?: boolean; email?: string | null };
+export type Login = { login: string; password: string; undelete?: boolean };
 
 export type LoginCodeAccountObject = { username: string };
 

@@ -50,7 +50,6 @@ export interface Import {
   owner_id: Id | null;
   follow: boolean;
   check: Check | null;
-  /** Missing in the replies of earlier versions. */
   warnings?: Warning[];
   phase: "" | "structure" | "members" | "threads" | "messages";
   channel: string;

@@ -32,9 +32,7 @@ export async function readKnown(): Promise<Known | undefined> {
   // The copy's key is a number, so it comes before the channels' IDs.
   const [known, ...records] = (await run("readonly", (store) => store.getAll() as IDBRequest<[Known?, ...ChannelRecord[]]>)) ?? [];
   if (!known?.world) return undefined;
-  // A tab with an older client replaces only the copy.
-  const newer = records.filter(({ userId, at }) => userId === known.userId && at >= known.at);
-  for (const { channel } of newer.sort((a, b) => a.at - b.at)) known.channels = [channel, ...known.channels.filter(({ id }) => id !== channel.id)];
+  for (const { channel } of records.filter(({ userId }) => userId === known.userId).sort((a, b) => a.at - b.at)) known.channels = [channel, ...known.channels.filter(({ id }) => id !== channel.id)];
   return known;
 }
 

@@ -4,7 +4,7 @@ import type { ServerConfigObject } from "../../core/api/schema.ts";
 import type { Reducers } from "../events.ts";
 import { updateIdentity } from "./identity.ts";
 
-/** These fill in for the offline copy, and for a node that runs an older version. */
+/** These fill in for the offline copy. */
 const DEFAULTS: Omit<ServerConfigObject, "identity"> = {
   gif_provider: null,
   direct_gifs: null,

@@ -1,6 +1,0 @@
-"""Compatibility entry point: a pre-0.1.0 server starts this module until it is restarted."""
-
-from hearth.store.search.bulk import main
-
-if __name__ == "__main__":
-    main()
