@@ -66,6 +66,8 @@ RELEASES = {
     69: "e2a3dfcf4",
     73: "17b3c0266",
     76: "0c29db1b1",
+    80: "37e6f41b9",
+    85: "3f164a5af",
 }
 """The newest release of each data format, by the number of its last migration."""
 

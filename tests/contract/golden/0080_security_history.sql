@@ -1,50 +1,80 @@
 BEGIN TRANSACTION;
 CREATE TABLE _sqlite_migrations (id INTEGER PRIMARY KEY, migration_set TEXT, name TEXT, applied_at TEXT);
-INSERT INTO "_sqlite_migrations" VALUES(1,'hearth','0001_metadata','2026-12-26 08:46:31.028748+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(2,'hearth','0002_operator_log','2026-12-26 08:46:31.028907+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(3,'hearth','0003_private_channels','2026-12-26 08:46:31.029576+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(4,'hearth','0004_bans_invites_emojis','2026-12-26 08:46:31.031904+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(5,'hearth','0006_accounts','2026-12-26 08:46:31.033894+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(6,'hearth','0008_social','2026-12-26 08:46:31.035327+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(7,'hearth','0010_mentions','2026-12-26 08:46:31.035459+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(8,'hearth','0011_people','2026-12-26 08:46:31.035805+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(9,'hearth','0012_assets','2026-12-26 08:46:31.038781+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(10,'hearth','0013_attachments','2026-12-26 08:46:31.039483+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(11,'hearth','0015_media','2026-12-26 08:46:31.042015+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(12,'hearth','0016_group_icons','2026-12-26 08:46:31.042540+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(13,'hearth','0017_application_keys','2026-12-26 08:46:31.043551+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(14,'hearth','0018_pin_and_slowmode','2026-12-26 08:46:31.044414+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(15,'hearth','0019_file_titles','2026-12-26 08:46:31.044995+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(16,'hearth','0020_notifications','2026-12-26 08:46:31.045123+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(17,'hearth','0021_devices','2026-12-26 08:46:31.045528+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(18,'hearth','0022_mail','2026-12-26 08:46:31.046155+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(19,'hearth','0024_saved_messages','2026-12-26 08:46:31.046412+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(20,'hearth','0025_scheduled_messages','2026-12-26 08:46:31.046757+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(21,'hearth','0026_pushes','2026-12-26 08:46:31.047643+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(22,'hearth','0027_scheduled_files','2026-12-26 08:46:31.050127+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(23,'hearth','0028_refusals','2026-12-26 08:46:31.050841+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(24,'hearth','0029_alerts','2026-12-26 08:46:31.050975+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(25,'hearth','0030_sign_in','2026-12-26 08:46:31.051577+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(26,'hearth','0031_applications','2026-12-26 08:46:31.059761+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(27,'hearth','0032_webhooks','2026-12-26 08:46:31.060152+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(28,'hearth','0033_commands','2026-12-26 08:46:31.060753+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(29,'hearth','0034_oauth','2026-12-26 08:46:31.063578+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(30,'hearth','0035_interactions','2026-12-26 08:46:31.065238+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(31,'hearth','0036_welcome','2026-12-26 08:46:31.076789+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(32,'hearth','0037_desk','2026-12-26 08:46:31.078041+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(33,'hearth','0038_forums','2026-12-26 08:46:31.083684+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(34,'hearth','0039_automod','2026-12-26 08:46:31.085662+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(35,'hearth','0040_threads','2026-12-26 08:46:31.095141+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(36,'hearth','0041_polls_and_sounds','2026-12-26 08:46:31.098135+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(37,'hearth','0042_events','2026-12-26 08:46:31.102293+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(38,'hearth','0043_undo','2026-12-26 08:46:31.105090+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(39,'hearth','0044_unarchived','2026-12-26 08:46:31.105245+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(40,'hearth','0045_ban_reasons','2026-12-26 08:46:31.106470+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(41,'hearth','0046_imports','2026-12-26 08:46:31.107133+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(42,'hearth','0047_guild_exports','2026-12-26 08:46:31.107273+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(43,'hearth','0048_authors','2026-12-26 08:46:31.111509+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(44,'hearth','0049_console','2026-12-26 08:46:31.115584+00:00');
-INSERT INTO "_sqlite_migrations" VALUES(45,'hearth','0050_maintenance','2026-12-26 08:46:31.115891+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(1,'hearth','0001_metadata','2027-01-08 20:37:44.051450+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(2,'hearth','0002_operator_log','2027-01-08 20:37:44.051758+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(3,'hearth','0003_private_channels','2027-01-08 20:37:44.053016+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(4,'hearth','0004_bans_invites_emojis','2027-01-08 20:37:44.061653+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(5,'hearth','0006_accounts','2027-01-08 20:37:44.069286+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(6,'hearth','0008_social','2027-01-08 20:37:44.075842+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(7,'hearth','0010_mentions','2027-01-08 20:37:44.076176+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(8,'hearth','0011_people','2027-01-08 20:37:44.076757+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(9,'hearth','0012_assets','2027-01-08 20:37:44.089348+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(10,'hearth','0013_attachments','2027-01-08 20:37:44.090844+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(11,'hearth','0015_media','2027-01-08 20:37:44.101830+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(12,'hearth','0016_group_icons','2027-01-08 20:37:44.102871+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(13,'hearth','0017_application_keys','2027-01-08 20:37:44.104856+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(14,'hearth','0018_pin_and_slowmode','2027-01-08 20:37:44.106235+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(15,'hearth','0019_file_titles','2027-01-08 20:37:44.111457+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(16,'hearth','0020_notifications','2027-01-08 20:37:44.111848+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(17,'hearth','0021_devices','2027-01-08 20:37:44.112622+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(18,'hearth','0022_mail','2027-01-08 20:37:44.113965+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(19,'hearth','0024_saved_messages','2027-01-08 20:37:44.114482+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(20,'hearth','0025_scheduled_messages','2027-01-08 20:37:44.119310+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(21,'hearth','0026_pushes','2027-01-08 20:37:44.120907+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(22,'hearth','0027_scheduled_files','2027-01-08 20:37:44.131483+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(23,'hearth','0028_refusals','2027-01-08 20:37:44.132802+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(24,'hearth','0029_alerts','2027-01-08 20:37:44.133132+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(25,'hearth','0030_sign_in','2027-01-08 20:37:44.134136+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(26,'hearth','0031_applications','2027-01-08 20:37:44.158467+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(27,'hearth','0032_webhooks','2027-01-08 20:37:44.161471+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(28,'hearth','0033_commands','2027-01-08 20:37:44.162571+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(29,'hearth','0034_oauth','2027-01-08 20:37:44.168941+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(30,'hearth','0035_interactions','2027-01-08 20:37:44.172000+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(31,'hearth','0036_welcome','2027-01-08 20:37:44.192064+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(32,'hearth','0037_desk','2027-01-08 20:37:44.194235+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(33,'hearth','0038_forums','2027-01-08 20:37:44.205609+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(34,'hearth','0039_automod','2027-01-08 20:37:44.209669+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(35,'hearth','0040_threads','2027-01-08 20:37:44.226255+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(36,'hearth','0041_polls_and_sounds','2027-01-08 20:37:44.230873+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(37,'hearth','0042_events','2027-01-08 20:37:44.237920+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(38,'hearth','0043_undo','2027-01-08 20:37:44.242217+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(39,'hearth','0044_unarchived','2027-01-08 20:37:44.242541+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(40,'hearth','0045_ban_reasons','2027-01-08 20:37:44.246569+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(41,'hearth','0046_imports','2027-01-08 20:37:44.249562+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(42,'hearth','0047_guild_exports','2027-01-08 20:37:44.249889+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(43,'hearth','0048_authors','2027-01-08 20:37:44.261713+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(44,'hearth','0049_console','2027-01-08 20:37:44.269843+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(45,'hearth','0050_maintenance','2027-01-08 20:37:44.270551+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(46,'hearth','0051_sanctions','2027-01-08 20:37:44.271806+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(47,'hearth','0052_read_permissions','2027-01-08 20:37:44.279644+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(48,'hearth','0053_erasure','2027-01-08 20:37:44.281655+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(49,'hearth','0054_direct_reports','2027-01-08 20:37:44.283522+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(50,'hearth','0055_partitions','2027-01-08 20:37:44.286573+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(51,'hearth','0056_retention','2027-01-08 20:37:44.287578+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(52,'hearth','0057_voice_encryption','2027-01-08 20:37:44.290628+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(53,'hearth','0058_voice_remotes','2027-01-08 20:37:44.291707+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(54,'hearth','0059_aead','2027-01-08 20:37:44.291897+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(55,'hearth','0060_report_files','2027-01-08 20:37:44.292662+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(56,'hearth','0061_retention_authors','2027-01-08 20:37:44.295781+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(57,'hearth','0062_unread_marks','2027-01-08 20:37:44.298931+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(58,'hearth','0063_takeover_indexes','2027-01-08 20:37:44.300567+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(59,'hearth','0064_outbox','2027-01-08 20:37:44.301202+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(60,'hearth','0065_public_archive','2027-01-08 20:37:44.319483+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(61,'hearth','0066_sso_checks','2027-01-08 20:37:44.333876+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(62,'hearth','0067_erased_messages','2027-01-08 20:37:44.334382+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(63,'hearth','0068_webhook_takeovers','2027-01-08 20:37:44.337278+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(64,'hearth','0069_bridge','2027-01-08 20:37:44.343141+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(65,'hearth','0070_upload_parts','2027-01-08 20:37:44.349889+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(66,'hearth','0071_receipts','2027-01-08 20:37:44.350578+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(67,'hearth','0072_bridge_audiences','2027-01-08 20:37:44.369595+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(68,'hearth','0073_spare_rows','2027-01-08 20:37:44.393122+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(69,'hearth','0074_scheduled_audience','2027-01-08 20:37:44.407923+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(70,'hearth','0075_scheduled_spare','2027-01-08 20:37:44.409416+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(71,'hearth','0076_login_codes','2027-01-08 20:37:44.424101+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(72,'hearth','0077_deleted_channels_spare','2027-01-08 20:37:44.425087+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(73,'hearth','0078_range_indexes','2027-01-08 20:37:44.433996+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(74,'hearth','0079_deleted_guilds','2027-01-08 20:37:44.439536+00:00');
+INSERT INTO "_sqlite_migrations" VALUES(75,'hearth','0080_security_history','2027-01-08 20:37:44.468820+00:00');
 CREATE TABLE access_tokens (
     hash BLOB PRIMARY KEY NOT NULL,
     user_id INTEGER NOT NULL,
@@ -108,6 +138,13 @@ CREATE TABLE applications (
     flags INTEGER NOT NULL DEFAULT 0
 , public_key BLOB, private_key BLOB, description TEXT NOT NULL DEFAULT '', icon TEXT, cover_image TEXT, tags TEXT NOT NULL DEFAULT '[]', bot_public INTEGER NOT NULL DEFAULT 0, bot_require_code_grant INTEGER NOT NULL DEFAULT 0, redirect_uris TEXT NOT NULL DEFAULT '[]', secret_hash BLOB, interactions_endpoint_url TEXT, install_scopes TEXT NOT NULL DEFAULT '[]', install_permissions INTEGER NOT NULL DEFAULT 0, custom_install_url TEXT) STRICT;
 INSERT INTO "applications" VALUES(103,102,100,'Bot',262144,X'05FA',X'06F9','It''s a bot','i3','c1','["games"]',1,1,'["https://bot.example.org/back"]',X'07F8','https://bot.example.org/interactions','["bot"]',4503599627370496,'https://bot.example.org/add');
+CREATE TABLE archive_consents (
+    guild_id INTEGER NOT NULL REFERENCES guilds (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    user_id INTEGER NOT NULL REFERENCES users (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    choice TEXT NOT NULL,
+    PRIMARY KEY (guild_id, user_id)
+) STRICT;
+INSERT INTO "archive_consents" VALUES(1000,100,'all');
 CREATE TABLE arrivals (
     guild_id INTEGER NOT NULL REFERENCES guilds (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
     user_id INTEGER NOT NULL REFERENCES users (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
@@ -167,9 +204,9 @@ CREATE TABLE audit_log (
     changes TEXT,
     options TEXT,
     reason TEXT
-, private_parent_id INTEGER) STRICT;
-INSERT INTO "audit_log" VALUES(1010,1000,100,11,1002,'[{"key":"name","old_value":"ä"}]','{"count":"1"}','because',1002);
-INSERT INTO "audit_log" VALUES(1011,1000,NULL,20,NULL,NULL,NULL,NULL,NULL);
+, private_parent_id INTEGER, channel_id INTEGER, overwrites TEXT) STRICT;
+INSERT INTO "audit_log" VALUES(1010,1000,100,11,1002,'[{"key":"name","old_value":"ä"}]','{"count":"1"}','because',1002,1002,'[{"id":1000,"type":0,"allow":0,"deny":1024}]');
+INSERT INTO "audit_log" VALUES(1011,1000,NULL,20,NULL,NULL,NULL,NULL,NULL,NULL,NULL);
 CREATE TABLE author_sweeps (
     id INTEGER PRIMARY KEY,
     author_id INTEGER NOT NULL
@@ -240,6 +277,74 @@ CREATE TABLE bans (
     PRIMARY KEY (guild_id, user_id)
 ) STRICT;
 INSERT INTO "bans" VALUES(1000,101,'spam',930,1);
+CREATE TABLE bridge_changes (
+    id INTEGER PRIMARY KEY,
+    channel_id INTEGER NOT NULL
+        REFERENCES bridged_channels (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    stream_id INTEGER NOT NULL,
+    message_id INTEGER NOT NULL
+, is_removal INTEGER NOT NULL DEFAULT 0) STRICT;
+INSERT INTO "bridge_changes" VALUES(842,1002,1002,8,1);
+CREATE TABLE bridge_consents (
+    guild_id INTEGER NOT NULL REFERENCES guilds (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    user_id INTEGER NOT NULL REFERENCES users (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    enabled INTEGER NOT NULL,
+    changed_at_ms INTEGER NOT NULL,
+    PRIMARY KEY (guild_id, user_id)
+) STRICT;
+INSERT INTO "bridge_consents" VALUES(1000,100,1,2199023255552);
+CREATE TABLE bridge_members (
+    id INTEGER PRIMARY KEY
+        REFERENCES imported_authors (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    roles TEXT NOT NULL,
+    timeout_until_ms INTEGER NOT NULL
+, is_banned INTEGER NOT NULL DEFAULT 0) STRICT;
+INSERT INTO "bridge_members" VALUES(90,'[4611686018427387904]',2199023255552,1);
+CREATE TABLE bridge_pairs (
+    channel_id INTEGER NOT NULL
+        REFERENCES bridged_channels (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    id INTEGER NOT NULL,
+    stream_id INTEGER NOT NULL,
+    remote_id INTEGER NOT NULL,
+    after_id INTEGER NOT NULL,
+    outbound INTEGER NOT NULL,
+    version TEXT NOT NULL,
+    removed INTEGER NOT NULL,
+    PRIMARY KEY (channel_id, id)
+) STRICT;
+INSERT INTO "bridge_pairs" VALUES(1002,8,1002,4611686018427387904,9,1,'0/',1);
+CREATE TABLE bridge_streams (
+    id INTEGER PRIMARY KEY,
+    channel_id INTEGER NOT NULL
+        REFERENCES bridged_channels (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    remote_id INTEGER NOT NULL,
+    last_id INTEGER NOT NULL
+) STRICT;
+INSERT INTO "bridge_streams" VALUES(1002,1002,4611686018427387904,7);
+CREATE TABLE bridge_titles (
+    id INTEGER PRIMARY KEY,
+    channel_id INTEGER NOT NULL
+        REFERENCES bridged_channels (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    outbound INTEGER NOT NULL,
+    digest TEXT NOT NULL
+) STRICT;
+INSERT INTO "bridge_titles" VALUES(1002,1002,1,'digest');
+CREATE TABLE bridged_channels (
+    id INTEGER PRIMARY KEY,
+    guild_id INTEGER NOT NULL REFERENCES guilds (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    import_id INTEGER NOT NULL,
+    state TEXT NOT NULL,
+    reason TEXT NOT NULL,
+    webhook_id INTEGER NOT NULL,
+    webhook_token BLOB,
+    local_audience TEXT NOT NULL,
+    remote_audience TEXT NOT NULL,
+    first_id INTEGER NOT NULL,
+    resumed_id INTEGER NOT NULL,
+    skipped_id INTEGER NOT NULL,
+    last_notice TEXT NOT NULL
+, agreement TEXT, one_sided_ids TEXT NOT NULL DEFAULT '[]', withheld_id INTEGER NOT NULL DEFAULT 0) STRICT;
+INSERT INTO "bridged_channels" VALUES(1002,1000,841,'paused','restored',4611686018427387904,X'00FF','here','there',5,6,9223372036854775807,'Tschüs','{"remote":{"everyone":0,"roles":{"4611686018427387904":1024},"exempt":[7],"is_adult":true},"accepted":[[8,-1,0]]}','[4611686018427387904]',10);
 CREATE TABLE channels (
     id INTEGER PRIMARY KEY,
     guild_id INTEGER REFERENCES guilds (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
@@ -259,12 +364,12 @@ CREATE TABLE channels (
     default_thread_rate_limit_per_user INTEGER,
     flags INTEGER NOT NULL DEFAULT 0,
     owner_id INTEGER
-, pair TEXT, icon TEXT, link_previews INTEGER NOT NULL DEFAULT 1, nicks TEXT NOT NULL DEFAULT '[]', available_tags TEXT NOT NULL DEFAULT '[]', default_reaction_id INTEGER, default_reaction_name TEXT, default_sort_order INTEGER, default_forum_layout INTEGER, default_tag_setting TEXT, archived INTEGER NOT NULL DEFAULT 0, locked INTEGER NOT NULL DEFAULT 0, invitable INTEGER NOT NULL DEFAULT 1, auto_archive_duration INTEGER, archive_changed_ms INTEGER, created_at_ms INTEGER, name_words TEXT, applied_tags TEXT NOT NULL DEFAULT '[]') STRICT;
-INSERT INTO "channels" VALUES(930,1000,12,'Café',0,1002,NULL,0,0,'[]',NULL,NULL,NULL,NULL,NULL,NULL,0,101,NULL,NULL,1,'[]','[]',NULL,NULL,NULL,NULL,NULL,1,1,0,60,1760000000007,1760000000006,'cafe','[1,2]');
-INSERT INTO "channels" VALUES(951,1000,0,'deleted',0,NULL,NULL,0,0,'[]',NULL,NULL,NULL,NULL,NULL,NULL,0,NULL,NULL,NULL,1,'[]','[]',NULL,NULL,NULL,NULL,NULL,0,0,1,NULL,NULL,NULL,NULL,'[]');
-INSERT INTO "channels" VALUES(1001,1000,4,'talk',0,NULL,NULL,0,0,'[]',NULL,NULL,NULL,NULL,NULL,NULL,0,NULL,NULL,NULL,1,'[]','[]',NULL,NULL,NULL,NULL,NULL,0,0,1,NULL,NULL,NULL,NULL,'[]');
-INSERT INTO "channels" VALUES(1002,1000,2,'general',7,1001,'',1,5,'[{"id":1000,"type":0,"allow":4503599627370497,"deny":1024},{"id":101,"type":1,"allow":0,"deny":2048}]',64000,3,'home',2,60,9,32768,100,NULL,NULL,0,'[[100,"Keeper"]]','[{"id":7,"name":"solved","moderated":true,"emoji_id":1152921504606846976,"emoji_name":"✅"}]',1152921504606846976,'👍',1,2,'match_all',0,0,1,NULL,NULL,NULL,NULL,'[]');
-INSERT INTO "channels" VALUES(1008,NULL,1,'',0,NULL,NULL,0,0,'[]',NULL,NULL,NULL,NULL,NULL,NULL,0,NULL,'100-101','i2',1,'[]','[]',NULL,NULL,NULL,NULL,NULL,0,0,1,NULL,NULL,NULL,NULL,'[]');
+, pair TEXT, icon TEXT, link_previews INTEGER NOT NULL DEFAULT 1, nicks TEXT NOT NULL DEFAULT '[]', available_tags TEXT NOT NULL DEFAULT '[]', default_reaction_id INTEGER, default_reaction_name TEXT, default_sort_order INTEGER, default_forum_layout INTEGER, default_tag_setting TEXT, archived INTEGER NOT NULL DEFAULT 0, locked INTEGER NOT NULL DEFAULT 0, invitable INTEGER NOT NULL DEFAULT 1, auto_archive_duration INTEGER, archive_changed_ms INTEGER, created_at_ms INTEGER, name_words TEXT, applied_tags TEXT NOT NULL DEFAULT '[]', voice_encryption TEXT, published INTEGER NOT NULL DEFAULT 0, publish_apps INTEGER NOT NULL DEFAULT 0, archive_invite TEXT, renamed_by INTEGER, renamed_in_public INTEGER NOT NULL DEFAULT 0, bridge TEXT, bridged_title_ms INTEGER) STRICT;
+INSERT INTO "channels" VALUES(930,1000,12,'Café',0,1002,NULL,0,0,'[]',NULL,NULL,NULL,NULL,NULL,NULL,0,101,NULL,NULL,1,'[]','[]',NULL,NULL,NULL,NULL,NULL,1,1,0,60,1760000000007,1760000000006,'cafe','[1,2]',NULL,0,0,NULL,NULL,0,NULL,NULL);
+INSERT INTO "channels" VALUES(951,1000,0,'deleted',0,NULL,NULL,0,0,'[]',NULL,NULL,NULL,NULL,NULL,NULL,0,NULL,NULL,NULL,1,'[]','[]',NULL,NULL,NULL,NULL,NULL,0,0,1,NULL,NULL,NULL,NULL,'[]',NULL,0,0,NULL,NULL,0,NULL,NULL);
+INSERT INTO "channels" VALUES(1001,1000,4,'talk',0,NULL,NULL,0,0,'[]',NULL,NULL,NULL,NULL,NULL,NULL,0,NULL,NULL,NULL,1,'[]','[]',NULL,NULL,NULL,NULL,NULL,0,0,1,NULL,NULL,NULL,NULL,'[]',NULL,0,0,NULL,NULL,0,NULL,NULL);
+INSERT INTO "channels" VALUES(1002,1000,2,'general',7,1001,'',1,5,'[{"id":1000,"type":0,"allow":4503599627370497,"deny":1024},{"id":101,"type":1,"allow":0,"deny":2048}]',64000,3,'home',2,60,9,32768,100,NULL,NULL,0,'[[100,"Keeper"]]','[{"id":7,"name":"solved","moderated":true,"emoji_id":1152921504606846976,"emoji_name":"✅"}]',1152921504606846976,'👍',1,2,'match_all',0,0,1,NULL,NULL,NULL,NULL,'[]','required',1,1,'readers',100,1,'{"audience":"digest","since_id":4611686018427387904,"agreement":null}',2199023255552);
+INSERT INTO "channels" VALUES(1008,NULL,1,'',0,NULL,NULL,0,0,'[]',NULL,NULL,NULL,NULL,NULL,NULL,0,NULL,'100-101','i2',1,'[]','[]',NULL,NULL,NULL,NULL,NULL,0,0,1,NULL,NULL,NULL,NULL,'[]',NULL,0,0,NULL,NULL,0,NULL,NULL);
 CREATE TABLE claim_requests (
     author_id INTEGER NOT NULL
         REFERENCES imported_authors (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
@@ -327,6 +432,15 @@ CREATE TABLE commands (
     nsfw INTEGER NOT NULL
 ) STRICT;
 INSERT INTO "commands" VALUES(961,103,1000,962,1,'roll','Roll a die','{"de":"würfeln"}','{"de":"Wirf einen Würfel"}','[{"type":10,"name":"n","description":"Sides","choices":[{"name":"6","value":6.5}]}]',4503599627370496,0,'[0,1]','[0,1]',1);
+CREATE TABLE copies (
+    channel_id INTEGER NOT NULL REFERENCES channels (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    id INTEGER NOT NULL,
+    source_channel_id INTEGER REFERENCES channels (id) ON DELETE SET NULL DEFERRABLE INITIALLY DEFERRED,
+    source_id INTEGER NOT NULL,
+    hidden INTEGER NOT NULL,
+    PRIMARY KEY (channel_id, id)
+) STRICT;
+INSERT INTO "copies" VALUES(1002,957,1002,952,1);
 CREATE TABLE credentials (
     user_id INTEGER PRIMARY KEY
         REFERENCES users (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
@@ -355,6 +469,20 @@ CREATE TABLE deleted_channels (
     action_id INTEGER NOT NULL REFERENCES moderator_actions (id) DEFERRABLE INITIALLY DEFERRED
 ) STRICT;
 INSERT INTO "deleted_channels" VALUES(951,950);
+CREATE TABLE deleted_guilds (
+    guild_id INTEGER PRIMARY KEY NOT NULL REFERENCES guilds (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED
+) STRICT;
+CREATE TABLE departures (
+    guild_id INTEGER NOT NULL REFERENCES guilds (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    user_id INTEGER NOT NULL REFERENCES users (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    expelled INTEGER NOT NULL,
+    queued INTEGER NOT NULL,
+    mute INTEGER NOT NULL,
+    deaf INTEGER NOT NULL,
+    timeout_until_ms INTEGER,
+    PRIMARY KEY (guild_id, user_id)
+) STRICT;
+INSERT INTO "departures" VALUES(1000,101,1,1,1,1,4398046511104);
 CREATE TABLE device_uses (
     device_id INTEGER PRIMARY KEY
         REFERENCES devices (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
@@ -414,6 +542,17 @@ CREATE TABLE ephemeral_messages (
     record BLOB NOT NULL
 ) STRICT;
 INSERT INTO "ephemeral_messages" VALUES(982,103,1002,100,X'0100');
+CREATE TABLE erased_messages (
+    channel_id INTEGER NOT NULL,
+    id INTEGER NOT NULL,
+    PRIMARY KEY (channel_id, id)
+) STRICT;
+INSERT INTO "erased_messages" VALUES(1002,958);
+CREATE TABLE erasures (
+    user_id INTEGER PRIMARY KEY REFERENCES users (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    state INTEGER NOT NULL
+) STRICT;
+INSERT INTO "erasures" VALUES(101,1);
 CREATE TABLE figures (
     step_s INTEGER NOT NULL,
     slot INTEGER NOT NULL,
@@ -439,6 +578,16 @@ CREATE TABLE former_access (
     PRIMARY KEY (author_id, channel_id)
 ) STRICT;
 INSERT INTO "former_access" VALUES(90,1001,1,1125899906842624,2);
+CREATE TABLE former_addresses (
+    id INTEGER PRIMARY KEY,
+    user_id INTEGER NOT NULL REFERENCES users (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    link_hash BLOB NOT NULL,
+    address BLOB NOT NULL,
+    hash BLOB NOT NULL,
+    verified_at_ms INTEGER NOT NULL,
+    session_id INTEGER
+) STRICT;
+INSERT INTO "former_addresses" VALUES(976,100,X'0DF3',X'0E',X'0F',12,975);
 CREATE TABLE former_names (
     guild_id INTEGER NOT NULL REFERENCES guilds (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
     user_id INTEGER NOT NULL REFERENCES users (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
@@ -492,8 +641,8 @@ CREATE TABLE identities (
     user_id INTEGER NOT NULL REFERENCES users (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
     issuer TEXT NOT NULL,
     subject TEXT NOT NULL
-) STRICT;
-INSERT INTO "identities" VALUES(972,100,'https://login.example.org','a-1');
+, refresh_token BLOB, sent_at_ms INTEGER, unconfirmed_since_ms INTEGER, locked INTEGER NOT NULL DEFAULT 0, grants TEXT NOT NULL DEFAULT '[]') STRICT;
+INSERT INTO "identities" VALUES(972,100,'https://login.example.org','a-1',X'7365616C6564',2199023255552,1099511627776,1,'["1/2"]');
 CREATE TABLE import_cursors (
     import_id INTEGER NOT NULL REFERENCES imports (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
     channel_id INTEGER NOT NULL
@@ -653,6 +802,15 @@ CREATE TABLE kept_messages (
     PRIMARY KEY (action_id, id)
 ) STRICT;
 INSERT INTO "kept_messages" VALUES(952,950,1002,101,X'0100',7,'[["cvA=","ZmlyZQ==",[100,101]]]');
+CREATE TABLE kept_titles (
+    thread_id INTEGER PRIMARY KEY
+        REFERENCES channels (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    action_id INTEGER NOT NULL
+        REFERENCES moderator_actions (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    user_id INTEGER NOT NULL REFERENCES users (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    name TEXT NOT NULL
+) STRICT;
+INSERT INTO "kept_titles" VALUES(1002,950,101,'Spam');
 CREATE TABLE known_devices (
     user_id INTEGER NOT NULL REFERENCES users (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
     hash BLOB NOT NULL,
@@ -676,6 +834,18 @@ CREATE TABLE links (
     expires_at_ms INTEGER NOT NULL
 ) STRICT;
 INSERT INTO "links" VALUES(X'04FB','reset',100,1760000000004);
+CREATE TABLE login_codes (
+    login BLOB PRIMARY KEY NOT NULL REFERENCES tokens (hash) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    user_id INTEGER NOT NULL REFERENCES users (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    link_hash BLOB NOT NULL,
+    code_hash BLOB NOT NULL,
+    started_at_ms INTEGER NOT NULL,
+    address BLOB,
+    token BLOB,
+    device BLOB,
+    approved INTEGER NOT NULL
+) STRICT;
+INSERT INTO "login_codes" VALUES(X'E0E1E2E3E4E5E6E7E8E9EAEBECEDEEEFF0F1F2F3F4F5F6F7F8F9FAFBFCFDFEFF',100,X'06FA',X'07F9',12,X'08',X'09',X'0A',1);
 CREATE TABLE mail_addresses (
     user_id INTEGER PRIMARY KEY
         REFERENCES users (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
@@ -802,6 +972,14 @@ CREATE TABLE origins (
     invite_code TEXT
 ) STRICT;
 INSERT INTO "origins" VALUES(1000,'discord',1152921504606846976,X'007365616C6564',2199023255552,'aB3');
+CREATE TABLE outbox (
+    id INTEGER PRIMARY KEY,
+    partition_id INTEGER NOT NULL,
+    operation TEXT NOT NULL,
+    params TEXT NOT NULL,
+    body BLOB NOT NULL
+) STRICT;
+INSERT INTO "outbox" VALUES(4611686018427387904,5,'announce_commands','{"guild_id":1000}',X'C0');
 CREATE TABLE passkeys (
     id INTEGER PRIMARY KEY,
     user_id INTEGER NOT NULL REFERENCES users (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
@@ -825,10 +1003,17 @@ CREATE TABLE read_states (
     user_id INTEGER NOT NULL REFERENCES users (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
     channel_id INTEGER NOT NULL
         REFERENCES channels (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
-    last_message_id INTEGER NOT NULL,
+    last_message_id INTEGER NOT NULL, unread_at_ms INTEGER NOT NULL DEFAULT 0,
     PRIMARY KEY (user_id, channel_id)
 ) STRICT;
-INSERT INTO "read_states" VALUES(100,1002,500);
+INSERT INTO "read_states" VALUES(100,1002,500,1420070400000);
+CREATE TABLE receipts (
+    hash BLOB PRIMARY KEY,
+    fingerprint BLOB NOT NULL,
+    at_ms INTEGER NOT NULL,
+    result TEXT
+) STRICT;
+INSERT INTO "receipts" VALUES(X'01FE',X'02',2199023255552,'7');
 CREATE TABLE recipients (
     channel_id INTEGER NOT NULL
         REFERENCES channels (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
@@ -854,9 +1039,20 @@ CREATE TABLE relationships (
     PRIMARY KEY (user_id, other_id)
 ) STRICT;
 INSERT INTO "relationships" VALUES(100,101,1,1420070400000,'Bo');
+CREATE TABLE report_authors (
+    report_id INTEGER NOT NULL REFERENCES reports (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    author_id INTEGER NOT NULL,
+    PRIMARY KEY (report_id, author_id)
+) STRICT;
+INSERT INTO "report_authors" VALUES(932,101);
+CREATE TABLE report_files (
+    id INTEGER PRIMARY KEY,
+    report_id INTEGER NOT NULL REFERENCES reports (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    blob BLOB NOT NULL
+) STRICT;
 CREATE TABLE reports (
     id INTEGER PRIMARY KEY,
-    guild_id INTEGER NOT NULL REFERENCES guilds (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    guild_id INTEGER REFERENCES guilds (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
     reporter_id INTEGER REFERENCES users (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
     user_id INTEGER,
     category TEXT NOT NULL,
@@ -875,13 +1071,24 @@ CREATE TABLE reports (
     decided_at_ms INTEGER,
     seen INTEGER NOT NULL
 ) STRICT;
-INSERT INTO "reports" VALUES(932,1000,100,101,'spam','Again','["bob","Bo"]','hi',1002,'general',1001,1,498,'[{"id":498,"author_id":101,"author_name":"Bo","content":"Buy 🌱","files":["a.png"]}]','actioned','Thanks',100,2199023255552,1);
+INSERT INTO "reports" VALUES(932,1000,100,101,'spam','Again','["bob","Bo"]','hi',1002,'general',1001,1,498,'[{"id":498,"author_id":101,"author_name":"Bo","content":"Buy 🌱","files":["a.png"],"attachments":[],"age_restricted":false}]','actioned','Thanks',100,2199023255552,1);
 CREATE TABLE request_logs (
     application_id INTEGER PRIMARY KEY
         REFERENCES applications (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
     refusals TEXT NOT NULL
 ) STRICT;
 INSERT INTO "request_logs" VALUES(103,'[{"source":"gateway","subject":"Identify","reason":"No","remedy":"Yes","code":0,"status":0,"details":[],"at_ms":3,"count":1}]');
+CREATE TABLE retention_rules (
+    target_id INTEGER PRIMARY KEY,
+    guild_id INTEGER REFERENCES guilds (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    channel_id INTEGER REFERENCES channels (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    revision INTEGER NOT NULL,
+    limits TEXT NOT NULL,
+    interim TEXT NOT NULL,
+    wait_ms INTEGER NOT NULL,
+    clock_ms INTEGER NOT NULL
+, author_id INTEGER) STRICT;
+INSERT INTO "retention_rules" VALUES(-1002,1000,1002,1152921504606846976,'{"message_days":30,"file_days":7,"audit_log_days":null,"keep_pins":false,"include_dms":false,"exempt":false}','{"message_days":90,"file_days":null,"audit_log_days":null,"keep_pins":true,"include_dms":false,"exempt":false}',5,1760000000000,100);
 CREATE TABLE roles (
     id INTEGER PRIMARY KEY,
     guild_id INTEGER NOT NULL REFERENCES guilds (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
@@ -932,6 +1139,12 @@ CREATE TABLE scheduled_events (
     due_ms INTEGER NOT NULL
 ) STRICT;
 INSERT INTO "scheduled_events" VALUES(871,1000,100,'Saatgut 🌱',1,2199023255552,2199023255553,'Bring some','c1',1002,'Shed',2,872,'{"start_ms":2199023255552,"frequency":2,"interval":2,"weekdays":[0,6],"n_weekdays":[[2,0]],"months":[2],"month_days":[-1],"end_ms":4398046511104,"time_zone":"Europe/Berlin"}','[{"original_ms":2199023255552,"start_ms":1,"end_ms":2,"is_canceled":true}]',1,2199023255554,2199023255555);
+CREATE TABLE scheduled_logins (
+    scheduled_id INTEGER PRIMARY KEY
+        REFERENCES scheduled_messages (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    login BLOB NOT NULL
+) STRICT;
+INSERT INTO "scheduled_logins" VALUES(1009,X'01FF');
 CREATE TABLE scheduled_messages (
     id INTEGER PRIMARY KEY,
     user_id INTEGER NOT NULL REFERENCES users (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
@@ -943,8 +1156,8 @@ CREATE TABLE scheduled_messages (
     tried_at_ms INTEGER,
     error_code INTEGER,
     error TEXT
-, files TEXT NOT NULL DEFAULT '[]', stickers TEXT NOT NULL DEFAULT '[]', pushed INTEGER NOT NULL DEFAULT 1) STRICT;
-INSERT INTO "scheduled_messages" VALUES(1009,100,1002,1760000000008,'good morning',498,0,1760000000009,50013,'Missing Permissions','[[1012,"b.png",5,"B/c=",null,null,null,null,null,null,null,false,null]]','[[1009,"wave",1]]',0);
+, files TEXT NOT NULL DEFAULT '[]', stickers TEXT NOT NULL DEFAULT '[]', pushed INTEGER NOT NULL DEFAULT 1, public INTEGER NOT NULL DEFAULT 0, restricted INTEGER NOT NULL DEFAULT 0) STRICT;
+INSERT INTO "scheduled_messages" VALUES(1009,100,1002,1760000000008,'good morning',498,0,1760000000009,50013,'Missing Permissions','[[1012,"b.png",5,"B/c=",null,null,null,null,null,null,null,false,null]]','[[1009,"wave",1]]',0,1,1);
 CREATE TABLE second_factors (
     user_id INTEGER PRIMARY KEY
         REFERENCES users (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
@@ -952,6 +1165,18 @@ CREATE TABLE second_factors (
     step INTEGER NOT NULL
 ) STRICT;
 INSERT INTO "second_factors" VALUES(100,X'02FD',58666667);
+CREATE TABLE security_events (
+    id INTEGER PRIMARY KEY,
+    user_id INTEGER NOT NULL REFERENCES users (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    type TEXT NOT NULL,
+    detail TEXT,
+    target_id INTEGER,
+    session_id INTEGER,
+    os TEXT,
+    platform TEXT,
+    alert INTEGER NOT NULL
+) STRICT;
+INSERT INTO "security_events" VALUES(974,100,'app_authorized','Wiki',300,975,'Linux','Firefox',1);
 CREATE TABLE settings (
     user_id INTEGER NOT NULL REFERENCES users (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
     kind INTEGER NOT NULL,
@@ -991,6 +1216,14 @@ CREATE TABLE stored_settings (
     content BLOB NOT NULL
 ) STRICT;
 INSERT INTO "stored_settings" VALUES(1,3,X'7365616C6564');
+CREATE TABLE stream_positions (
+    user_id INTEGER NOT NULL,
+    generation INTEGER NOT NULL,
+    last_offset INTEGER NOT NULL,
+    at_ms INTEGER NOT NULL,
+    PRIMARY KEY (user_id, generation)
+) STRICT;
+INSERT INTO "stream_positions" VALUES(100,2251799813685248,3,2199023255552);
 CREATE TABLE templates (
     code TEXT PRIMARY KEY NOT NULL,
     guild_id INTEGER NOT NULL REFERENCES guilds (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
@@ -1001,8 +1234,8 @@ CREATE TABLE templates (
     updated_at_ms INTEGER NOT NULL,
     content TEXT NOT NULL,
     usage_count INTEGER NOT NULL
-) STRICT;
-INSERT INTO "templates" VALUES('tE5',1000,100,'Garden','For gardeners',2199023255552,2199023255553,'{"name":"Gärten","description":null,"verification_level":0,"default_message_notifications":1,"explicit_content_filter":0,"preferred_locale":"de","afk_channel_id":null,"afk_timeout":300,"system_channel_id":"1","system_channel_flags":0,"roles":[{"id":0,"name":"@everyone","permissions":"1024","color":0,"colors":{"primary_color":0,"secondary_color":null,"tertiary_color":null},"hoist":false,"mentionable":false,"unicode_emoji":null,"icon":null}],"channels":[{"id":1,"type":0,"name":"news","position":0,"topic":null,"bitrate":64000,"user_limit":0,"nsfw":false,"rate_limit_per_user":0,"parent_id":null,"permission_overwrites":[{"id":"0","type":0,"allow":"0","deny":"2048"}],"default_auto_archive_duration":null,"default_thread_rate_limit_per_user":null,"available_tags":null,"default_reaction_emoji":null,"default_sort_order":null,"default_forum_layout":null,"default_tag_setting":null,"template":"","theme_color":null,"exact_type":5}],"region":null}',3);
+, channel_ids TEXT) STRICT;
+INSERT INTO "templates" VALUES('tE5',1000,100,'Garden','For gardeners',2199023255552,2199023255553,'{"name":"Gärten","description":null,"verification_level":0,"default_message_notifications":1,"explicit_content_filter":0,"preferred_locale":"de","afk_channel_id":null,"afk_timeout":300,"system_channel_id":"1","system_channel_flags":0,"roles":[{"id":0,"name":"@everyone","permissions":"1024","color":0,"colors":{"primary_color":0,"secondary_color":null,"tertiary_color":null},"hoist":false,"mentionable":false,"unicode_emoji":null,"icon":null}],"channels":[{"id":1,"type":0,"name":"news","position":0,"topic":null,"bitrate":64000,"user_limit":0,"nsfw":false,"rate_limit_per_user":0,"parent_id":null,"permission_overwrites":[{"id":"0","type":0,"allow":"0","deny":"2048"}],"default_auto_archive_duration":null,"default_thread_rate_limit_per_user":null,"available_tags":null,"default_reaction_emoji":null,"default_sort_order":null,"default_forum_layout":null,"default_tag_setting":null,"template":"","theme_color":null,"exact_type":5}],"region":null}',3,'[1,2]');
 CREATE TABLE thread_counts (
     thread_id INTEGER PRIMARY KEY
         REFERENCES channels (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
@@ -1032,8 +1265,16 @@ CREATE TABLE tokens (
     hash BLOB PRIMARY KEY NOT NULL,
     user_id INTEGER NOT NULL REFERENCES users (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
     created_at_ms INTEGER NOT NULL
-, os TEXT, platform TEXT, address BLOB) STRICT;
-INSERT INTO "tokens" VALUES(X'E0E1E2E3E4E5E6E7E8E9EAEBECEDEEEFF0F1F2F3F4F5F6F7F8F9FAFBFCFDFEFF',100,1760000000000,'Linux','Firefox',X'00FF');
+, os TEXT, platform TEXT, address BLOB, session_id INTEGER, method_id INTEGER) STRICT;
+INSERT INTO "tokens" VALUES(X'E0E1E2E3E4E5E6E7E8E9EAEBECEDEEEFF0F1F2F3F4F5F6F7F8F9FAFBFCFDFEFF',100,1760000000000,'Linux','Firefox',X'00FF',975,970);
+CREATE TABLE upload_parts (
+    upload_name TEXT NOT NULL
+        REFERENCES uploads (name) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    start INTEGER NOT NULL,
+    blob BLOB NOT NULL,
+    PRIMARY KEY (upload_name, start)
+) STRICT;
+INSERT INTO "upload_parts" VALUES('xyz',4,X'07FA');
 CREATE TABLE uploads (
     name TEXT PRIMARY KEY NOT NULL,
     channel_id INTEGER NOT NULL
@@ -1047,8 +1288,8 @@ CREATE TABLE uploads (
     width INTEGER,
     height INTEGER,
     placeholder TEXT
-, duration_ms INTEGER, animated INTEGER NOT NULL DEFAULT 0) STRICT;
-INSERT INTO "uploads" VALUES('xyz',1002,100,1760000000006,'a b.png',6,X'07F9','image/png',3,2,'AAAA',1500,1);
+, duration_ms INTEGER, animated INTEGER NOT NULL DEFAULT 0, received_bytes INTEGER NOT NULL DEFAULT 0, epoch INTEGER NOT NULL DEFAULT 0) STRICT;
+INSERT INTO "uploads" VALUES('xyz',1002,100,1760000000006,'a b.png',6,X'07F9','image/png',3,2,'AAAA',1500,1,8,2);
 CREATE TABLE used_challenges (
     user_id INTEGER NOT NULL REFERENCES users (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
     challenge BLOB NOT NULL,
@@ -1080,6 +1321,22 @@ CREATE TABLE visits (
     day INTEGER NOT NULL
 ) STRICT;
 INSERT INTO "visits" VALUES(101,20000);
+CREATE TABLE voice_remotes (
+    id INTEGER PRIMARY KEY,
+    user_id INTEGER NOT NULL REFERENCES users (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    login BLOB NOT NULL REFERENCES tokens (hash) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    hash BLOB NOT NULL,
+    name TEXT NOT NULL,
+    created_at_ms INTEGER NOT NULL,
+    expires_at_ms INTEGER,
+    mobile INTEGER NOT NULL
+) STRICT;
+INSERT INTO "voice_remotes" VALUES(997,100,X'E0E1E2E3E4E5E6E7E8E9EAEBECEDEEEFF0F1F2F3F4F5F6F7F8F9FAFBFCFDFEFF',X'05FB','Gaming PC',12,13,1);
+CREATE TABLE waiting_users (
+    user_id INTEGER NOT NULL REFERENCES users (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    partition_id INTEGER NOT NULL,
+    PRIMARY KEY (user_id, partition_id)
+) STRICT;
 CREATE TABLE webhook_uses (
     webhook_id INTEGER PRIMARY KEY
         REFERENCES webhooks (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
@@ -1097,8 +1354,8 @@ CREATE TABLE webhooks (
     avatar TEXT,
     user_id INTEGER,
     application_id INTEGER
-, source_guild_id INTEGER, source_channel_id INTEGER) STRICT;
-INSERT INTO "webhooks" VALUES(971,1000,1002,'Ann''s builds',X'0008',X'09FF','w1',100,7,1000,1001);
+, source_guild_id INTEGER, source_channel_id INTEGER, former_user_id INTEGER) STRICT;
+INSERT INTO "webhooks" VALUES(971,1000,1002,'Ann''s builds',X'0008',X'09FF','w1',100,7,1000,1001,101);
 CREATE TABLE welcomes (
     guild_id INTEGER PRIMARY KEY REFERENCES guilds (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
     description TEXT,
@@ -1196,10 +1453,7 @@ CREATE INDEX arrivals_user ON arrivals (user_id);
 CREATE INDEX former_names_user ON former_names (user_id);
 CREATE INDEX member_flags_user ON member_flags (user_id);
 CREATE INDEX moderator_notes_user ON moderator_notes (user_id, guild_id);
-CREATE INDEX audit_log_target ON audit_log (guild_id, target_id, id);
 CREATE INDEX automod_rules_guild ON automod_rules (guild_id);
-CREATE INDEX reports_guild ON reports (guild_id, id);
-CREATE INDEX reports_reporter ON reports (reporter_id);
 CREATE INDEX appeals_guild ON appeals (guild_id, id);
 CREATE INDEX appeals_user ON appeals (user_id);
 CREATE INDEX channels_guild ON channels (guild_id, archived, id);
@@ -1238,4 +1492,236 @@ CREATE INDEX claim_requests_user ON claim_requests (user_id);
 CREATE INDEX claim_requests_guild ON claim_requests (guild_id, at_ms);
 CREATE INDEX author_sweeps_author ON author_sweeps (author_id);
 CREATE INDEX operator_log_target ON operator_log (target_id, id);
+CREATE INDEX departures_user ON departures (user_id);
+CREATE INDEX copies_source ON copies (source_id);
+CREATE INDEX copies_source_channel ON copies (source_channel_id);
+CREATE INDEX copies_hidden ON copies (hidden) WHERE hidden = 1;
+CREATE INDEX kept_titles_action ON kept_titles (action_id);
+CREATE INDEX kept_titles_user ON kept_titles (user_id);
+CREATE INDEX reports_guild ON reports (guild_id, id);
+CREATE INDEX reports_reporter ON reports (reporter_id);
+CREATE INDEX channels_owner ON channels (owner_id, guild_id) WHERE owner_id IS NOT NULL;
+CREATE INDEX reports_user ON reports (user_id);
+CREATE INDEX reports_channel ON reports (channel_id);
+CREATE INDEX audit_log_target ON audit_log (target_id, guild_id, id);
+CREATE INDEX moderator_actions_target ON moderator_actions (target_id);
+CREATE INDEX moderator_notes_author ON moderator_notes (author_id);
+CREATE INDEX operator_log_person ON operator_log (person_id, id);
+CREATE INDEX invites_inviter ON invites (inviter_id);
+CREATE INDEX webhooks_user ON webhooks (user_id);
+CREATE INDEX report_authors_author ON report_authors (author_id);
+CREATE INDEX waiting_users_partition ON waiting_users (partition_id, user_id);
+CREATE INDEX retention_rules_guild ON retention_rules (guild_id);
+CREATE INDEX retention_rules_channel ON retention_rules (channel_id);
+CREATE INDEX attachments_channel_message ON attachments (channel_id, message_id);
+CREATE UNIQUE INDEX voice_remotes_hash ON voice_remotes (hash);
+CREATE INDEX voice_remotes_user ON voice_remotes (user_id);
+CREATE INDEX voice_remotes_login ON voice_remotes (login);
+CREATE INDEX report_files_blob ON report_files (blob);
+CREATE INDEX report_files_report ON report_files (report_id);
+CREATE INDEX accounts_deleted ON accounts (user_id) WHERE disabled = 3;
+CREATE INDEX members_temporary ON members (guild_id) WHERE temporary = 1;
+CREATE INDEX emojis_unavailable ON emojis (guild_id) WHERE available = 0;
+CREATE INDEX stickers_unavailable ON stickers (guild_id) WHERE available = 0;
+CREATE INDEX moderator_actions_undone ON moderator_actions (id) WHERE undone = 1;
+CREATE INDEX accounts_operator ON accounts (user_id) WHERE operator = 1;
+CREATE INDEX imported_authors_objection ON imported_authors (mark);
+CREATE INDEX channels_published ON channels (guild_id) WHERE published = 1;
+CREATE INDEX archive_consents_user ON archive_consents (user_id);
+CREATE INDEX bridged_channels_guild ON bridged_channels (guild_id);
+CREATE INDEX bridge_streams_remote ON bridge_streams (channel_id, remote_id);
+CREATE INDEX bridge_pairs_remote ON bridge_pairs (channel_id, remote_id);
+CREATE INDEX bridge_pairs_stream ON bridge_pairs (stream_id);
+CREATE INDEX bridge_pairs_undeleted ON bridge_pairs (channel_id, id) WHERE version = 'undeleted';
+CREATE INDEX bridge_changes_order ON bridge_changes (channel_id, message_id);
+CREATE INDEX bridge_consents_user ON bridge_consents (user_id);
+CREATE INDEX imported_pages_last ON imported_pages (channel_id, last_id);
+CREATE INDEX upload_parts_blob ON upload_parts (blob);
+CREATE INDEX receipts_by_time ON receipts (at_ms);
+CREATE INDEX former_access_threads ON former_access (channel_id) WHERE thread = 1;
+CREATE INDEX bridge_titles_channel ON bridge_titles (channel_id);
+CREATE INDEX users_spare ON users (
+    id, username, global_name, avatar, bot, flags, skeleton, imported_in, imported_name
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX accounts_spare ON accounts (
+    user_id, operator, disabled, locale, bio, pronouns, accent_color, claim, banner
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX credentials_spare ON credentials (
+    user_id, password_hash
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX second_factors_spare ON second_factors (
+    user_id, secret, step
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX passkeys_spare ON passkeys (
+    id, user_id, credential_id, public_key, sign_count, domain, name, used_at_ms
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX identities_spare ON identities (
+    id, user_id, issuer, subject, refresh_token, sent_at_ms, unconfirmed_since_ms, locked, grants
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX mail_addresses_spare ON mail_addresses (
+    user_id, address, hash, verified_at_ms
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX erasures_spare ON erasures (
+    user_id, state
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX relationships_spare ON relationships (
+    user_id, other_id, type, since_ms, nickname
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX settings_spare ON settings (
+    user_id, kind, data
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX archive_consents_spare ON archive_consents (
+    guild_id, user_id, choice
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX bridge_consents_spare ON bridge_consents (
+    guild_id, user_id, enabled, changed_at_ms
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX guilds_spare ON guilds (
+    id, name, owner_id, icon, description, afk_channel_id, afk_timeout, system_channel_id,
+    system_channel_flags, rules_channel_id, verification_level, default_message_notifications,
+    explicit_content_filter, preferred_locale, mfa_level, nsfw_level, features,
+    public_updates_channel_id, safety_alerts_channel_id, premium_progress_bar_enabled, splash,
+    discovery_splash, banner, bots_capped, home_header, vanity_code, invites_disabled_until_ms,
+    dms_disabled_until_ms, raid_protection, raid_limit, raid_detected_at_ms, raid_until_ms,
+    raid_counts_from_ms, widget_enabled, widget_channel_id, widget_code
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX channels_spare ON channels (
+    id, guild_id, type, name, position, parent_id, topic, nsfw, rate_limit_per_user, overwrites,
+    bitrate, user_limit, rtc_region, video_quality_mode, default_auto_archive_duration,
+    default_thread_rate_limit_per_user, flags, owner_id, pair, icon, link_previews, nicks,
+    available_tags, default_reaction_id, default_reaction_name, default_sort_order,
+    default_forum_layout, default_tag_setting, archived, locked, invitable, auto_archive_duration,
+    archive_changed_ms, created_at_ms, name_words, applied_tags, voice_encryption, published,
+    publish_apps, archive_invite, renamed_by, renamed_in_public, bridge, bridged_title_ms
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX roles_spare ON roles (
+    id, guild_id, name, permissions, position, color, secondary_color, tertiary_color, hoist,
+    mentionable, managed, icon, unicode_emoji, flags, bot_id
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX members_spare ON members (
+    guild_id, user_id, joined_at_ms, nick, avatar, roles, communication_disabled_until_ms, deaf,
+    mute, flags, temporary, bio, banner, holds
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX recipients_spare ON recipients (
+    channel_id, user_id, joined_at_ms, open
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX thread_members_spare ON thread_members (
+    thread_id, user_id, guild_id, joined_at_ms
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX invites_spare ON invites (
+    code, guild_id, channel_id, inviter_id, created_at_ms, max_age_s, max_uses, uses, temporary,
+    role_ids, streamer_id, targeted
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX invite_targets_spare ON invite_targets (
+    code, user_ids, created_at_ms
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX welcomes_spare ON welcomes (
+    guild_id, description, channels, form_description, form_fields, form_changed_at_ms,
+    onboarding_enabled, onboarding_mode, prompts, default_channel_ids, guide_enabled, guide_message,
+    guide_author_ids, first_steps, resources
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX bans_spare ON bans (
+    guild_id, user_id, reason, id, reason_shown
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX departures_spare ON departures (
+    guild_id, user_id, expelled, queued, mute, deaf, timeout_until_ms
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX automod_rules_spare ON automod_rules (
+    id, guild_id, creator_id, editor_id, name, trigger_type, enabled, keywords, patterns,
+    allow_list, presets, mention_limit, mention_raids, actions, exempt_roles, exempt_channels
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX retention_rules_spare ON retention_rules (
+    target_id, guild_id, channel_id, revision, limits, interim, wait_ms, clock_ms, author_id
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX applications_spare ON applications (
+    id, bot_id, owner_id, name, flags, public_key, private_key, description, icon, cover_image,
+    tags, bot_public, bot_require_code_grant, redirect_uris, secret_hash, interactions_endpoint_url,
+    install_scopes, install_permissions, custom_install_url
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX integrations_spare ON integrations (
+    guild_id, application_id, bot_id, user_id, scopes
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX commands_spare ON commands (
+    id, application_id, guild_id, version, type, name, description, name_localizations,
+    description_localizations, options, default_member_permissions, dm_permission, contexts,
+    integration_types, nsfw
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX command_permissions_spare ON command_permissions (
+    guild_id, id, application_id, command_id, overwrites
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX webhooks_spare ON webhooks (
+    id, guild_id, channel_id, name, token_hash, sealed_token, avatar, user_id, application_id,
+    source_guild_id, source_channel_id, former_user_id
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX authorizations_spare ON authorizations (
+    user_id, application_id, scopes, created_at_ms
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX imported_authors_spare ON imported_authors (
+    id, guild_id, mark, foreign_id, username, folded, nick, roles, banned, pictured, state
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX former_access_spare ON former_access (
+    author_id, channel_id, thread, allow, deny
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX claims_spare ON claims (
+    author_id, guild_id, user_id, proof, at_ms, restored
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX objections_spare ON objections (
+    mark, state
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX bridge_members_spare ON bridge_members (
+    id, roles, timeout_until_ms, is_banned
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX stored_settings_spare ON stored_settings (
+    id, revision, content
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX cursors_spare ON cursors (
+    consumer, n
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX links_spare ON links (
+    hash, kind, user_id, expires_at_ms
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX access_tokens_spare ON access_tokens (
+    hash, user_id, application_id, scopes, expires_at_ms, refresh_hash, code_hash
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX signing_keys_spare ON signing_keys (
+    id, private_key
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX join_requests_spare ON join_requests (
+    guild_id, user_id, id, status, responses, invite_code, inviter_id, role_ids, reviewer_id,
+    reviewed_at_ms, rejection_reason
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX ban_sweeps_spare ON ban_sweeps (
+    guild_id, user_id, oldest, newest, action_id
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX author_sweeps_spare ON author_sweeps (
+    id, author_id, guild_id, user_id
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX imports_spare ON imports (
+    id, state, kind, path, address, token, source_guild_id, guild_id, name, owner_id, follow,
+    open_channels, checked, done, messages_read, phase, channel, losses, reason, subject, worked_ms,
+    started_at_ms, fetched_at_ms
+) WHERE typeof(rowid) = 'integer';
+CREATE INDEX scheduled_messages_spare ON scheduled_messages (
+    id, user_id, channel_id, due_at_ms, content, reply_to, ping, tried_at_ms, error_code, error,
+    files, stickers, pushed, public, restricted
+) WHERE typeof(rowid) = 'integer';
+CREATE UNIQUE INDEX login_codes_link ON login_codes (link_hash);
+CREATE UNIQUE INDEX login_codes_code ON login_codes (code_hash);
+CREATE INDEX login_codes_user ON login_codes (user_id);
+CREATE INDEX deleted_channels_spare ON deleted_channels (channel_id, action_id) WHERE typeof(rowid) = 'integer';
+CREATE INDEX channels_by_guild ON channels (guild_id, id);
+CREATE INDEX channels_by_parent ON channels (parent_id, id DESC, type, flags, created_at_ms);
+CREATE INDEX channels_private ON channels (parent_id, archived, archive_changed_ms, id, type)
+    WHERE type = 12;
+CREATE INDEX thread_counts_last ON thread_counts (last_id);
+CREATE INDEX audit_log_user ON audit_log (user_id, guild_id, id);
+CREATE INDEX audit_log_action ON audit_log (guild_id, action_type, id);
+CREATE INDEX users_bots ON users (id) WHERE bot = 1;
+CREATE INDEX moderator_notes_guild ON moderator_notes (guild_id);
+CREATE INDEX deleted_guilds_spare ON deleted_guilds (guild_id) WHERE typeof(rowid) = 'integer';
+CREATE INDEX security_events_user ON security_events (user_id, id);
+CREATE INDEX security_events_alerts ON security_events (user_id, id) WHERE alert = 1;
+CREATE INDEX former_addresses_user ON former_addresses (user_id);
+CREATE UNIQUE INDEX former_addresses_link ON former_addresses (link_hash);
+CREATE INDEX tokens_spare ON tokens (hash, user_id, created_at_ms, os, platform, address, session_id, method_id) WHERE typeof(rowid) = 'integer';
 COMMIT;
