@@ -135,10 +135,11 @@ async def _update(scope: Scope, before: Application, body: ApplicationPatch) -> 
     if after.public_key is None:
         after = with_new_key_pair(runtime, after)
     endpoint = after.interactions_endpoint_url
-    events: list[SecurityEventCreate] = []
+    is_new_endpoint = False
     if endpoint is not None and endpoint != before.interactions_endpoint_url:
         await verify_endpoint(runtime, after, endpoint)
-        events = await _describe_endpoint_change(scope, after)
+        is_new_endpoint = True
+    events = await _describe_new_urls(scope, before, after, is_new_endpoint=is_new_endpoint)
     images: list[Entity] = []
     delete: list[Entity] = []
     for name, folder in (("icon", "app-icons"), ("cover_image", "app-covers")):
@@ -154,14 +155,23 @@ async def _update(scope: Scope, before: Application, body: ApplicationPatch) -> 
     return await serialize_application(runtime, after)
 
 
-async def _describe_endpoint_change(
-    scope: Scope, application: Application
+async def _describe_new_urls(
+    scope: Scope, before: Application, after: Application, *, is_new_endpoint: bool
 ) -> list[SecurityEventCreate]:
-    """Return the entry for the owner's history, unless a long-standing bot has moved itself."""
+    """Return the entries for the owner's history, unless a long-standing bot has moved itself."""
     runtime = scope.runtime
+    urls = [url for url in after.user_urls if url not in before.user_urls]
+    if not urls and not is_new_endpoint:
+        return []
     if scope.caller.token:
         token = await require_active_session(scope)  # The verification takes a while.
         if scope.caller.kind == "bot" and not is_recent(token.created_at_ms, runtime.wall_ms()):
             return []
     is_quiet = scope.caller.kind == "bot"
-    return [await build_application_event(scope, "app_changed", application, is_quiet=is_quiet)]
+    events: list[SecurityEventCreate] = []
+    if is_new_endpoint:
+        events.append(await build_application_event(scope, "app_changed", after, is_quiet=is_quiet))
+    for url in urls:
+        event = await build_application_event(scope, "app_url_added", after, is_quiet=is_quiet)
+        events.append(replace(event, row=replace(event.row, detail=url)))
+    return events

@@ -15,12 +15,13 @@ from hearth.actions.operator.provisioning import (
 )
 from hearth.actions.users.auth.history import build_security_event, load_history
 from hearth.actions.users.auth.one_time_links import OPERATOR_RESET_KIND, create_one_time_link
+from hearth.actions.users.auth.recovery import commit_recovery
 from hearth.actions.users.auth.revocation import plan_revocation
-from hearth.actions.users.auth.secure import commit_account_change
 from hearth.core.errors import INVALID_ACCOUNT_TYPE, ApiError, invalid_form
+from hearth.core.ids import created_ms
 from hearth.core.operations import SYSTEM, operation
 from hearth.core.serialization import Snowflake
-from hearth.core.users.auth.access import Access, Trigger
+from hearth.core.users.auth.access import SIGNUP_PERIOD_MS, Access, Trigger
 from hearth.core.users.auth.security import ReviewItem, SecurityEventObject
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.scopes import OperatorScope, SystemUserScope
@@ -82,7 +83,7 @@ class UserHistory(Struct):
 # On a crash: the effect is that of a lost response.
 @operation(name="recover_user")
 async def recover_user(scope: OperatorScope, body: AccountRecoveryForm) -> RecoveredAccount:
-    """Remove a user's login methods or second factor, and end their sessions.
+    """Remove a user's login methods or second factor, their sessions, and what is recent.
 
     Return a password reset link, so that the user can still log in.
     """
@@ -122,7 +123,7 @@ async def _finish_recovery(
         link = await create_one_time_link(
             runtime, OPERATOR_RESET_KIND, user_id, creator_id=operator_id
         )
-    return RecoveredAccount(link, ended, await load_review(runtime, user_id, is_operator=True))
+    return RecoveredAccount(link, ended, await load_review(runtime, user_id, session_id=None))
 
 
 @operation(name="remove_ways_in", commits=True)
@@ -131,20 +132,29 @@ async def remove_ways_in(scope: SystemUserScope, body: LoginRemovalForm) -> list
 
     Return what has ended. An older leader returns nothing.
     """
-    trigger = Trigger.SECURE if all(astuple(body)) else Trigger.RECOVERY
-    plan = await plan_revocation(scope, trigger, chosen=body.chosen())
+    trigger = Trigger.RECOVERY
+    trusts_signup = True
+    if all(astuple(body)):
+        trigger = Trigger.SECURE
+        trusts_signup = _is_past_signup(scope)
+    plan = await plan_revocation(scope, trigger, chosen=body.chosen(), trusts_signup=trusts_signup)
     plan.record(await build_security_event(scope, "operator_action", "recover", is_quiet=True))
-    await plan.commit()
+    await commit_recovery(plan, sets_password=False)
     return plan.ended_items()
 
 
 @operation(name="end_all_access", commits=True)
 async def end_all_access(scope: SystemUserScope) -> list[ReviewItem]:
     """Secure an account under its user's lock, and return what has ended."""
-    plan = await plan_revocation(scope, Trigger.SECURE)
+    plan = await plan_revocation(scope, Trigger.SECURE, trusts_signup=_is_past_signup(scope))
     plan.record(await build_security_event(scope, "operator_action", "secure", is_quiet=True))
-    await commit_account_change(plan)
+    await commit_recovery(plan, sets_password=False)
     return plan.ended_items()
+
+
+def _is_past_signup(scope: SystemUserScope) -> bool:
+    """Return whether the first day is over. Until then, a thief may be using the first session."""
+    return scope.runtime.wall_ms() - created_ms(scope.aggregate.id) >= SIGNUP_PERIOD_MS
 
 
 @operation(name="list_user_history")

@@ -16,8 +16,10 @@ from hearth.actions.users.auth.grants import BOT_ACCESS, ITEM_TYPES, Grant, load
 from hearth.actions.users.auth.history import build_security_event, client_params
 from hearth.actions.users.auth.login import reauthenticate
 from hearth.actions.users.auth.login_methods import require_other_login_method
+from hearth.actions.users.auth.recovery import announce_account_change
 from hearth.actions.users.auth.revocation import plan_removal
-from hearth.actions.users.auth.secure import commit_account_change
+from hearth.actions.users.auth.tickets import require_active_session
+from hearth.actions.users.email_addresses import prepare_removal_notice
 from hearth.actions.users.relationships import delete_relationship
 from hearth.actions.webhooks.webhooks import revoke_webhook
 from hearth.core.errors import (
@@ -27,11 +29,11 @@ from hearth.core.errors import (
     invalid_form,
 )
 from hearth.core.guilds.audit_log import AuditAction
-from hearth.core.ids import created_ms, first_id
+from hearth.core.ids import created_ms
 from hearth.core.operations import SYSTEM, Principal, operation
 from hearth.core.permissions import MFA_PERMISSIONS
 from hearth.core.serialization import timestamp
-from hearth.core.users.auth.access import RECENT_MS, Access, is_recent
+from hearth.core.users.auth.access import Access, is_recent
 from hearth.core.users.auth.security import (
     ItemId,
     ItemType,
@@ -78,7 +80,9 @@ class GrantRemoval(Struct):
 @operation("GET", "/users/@me/security/review", extension=True)
 async def review_my_account(scope: HumanScope) -> ReviewObject:
     """Return the ways into the caller's account, and what was created in its name in 30 days."""
-    return ReviewObject(items=await load_review(scope.runtime, scope.caller.user_id))
+    token = await require_active_session(scope)
+    items = await load_review(scope.runtime, token.user_id, session_id=token.session)
+    return ReviewObject(items=items)
 
 
 @operation("POST", "/users/@me/security/review/remove", extension=True)
@@ -94,7 +98,7 @@ async def review_user(scope: OperatorScope, body: UserSelector) -> ReviewObject:
     user = await find_user(scope.runtime, body.user)
     if user.bot:
         raise ApiError(INVALID_ACCOUNT_TYPE)
-    return ReviewObject(items=await load_review(scope.runtime, user.id, is_operator=True))
+    return ReviewObject(items=await load_review(scope.runtime, user.id, session_id=None))
 
 
 @operation(name="remove_user_item")
@@ -110,9 +114,9 @@ async def remove_user_item(scope: OperatorScope, body: UserItemSelector) -> None
 
 
 async def load_review(
-    runtime: Runtime, user_id: int, *, is_operator: bool = False
+    runtime: Runtime, user_id: int, *, session_id: int | None
 ) -> list[ReviewItem]:
-    """Return a user's review, with the ways in first."""
+    """Return a user's review, with the ways in first. An operator has no `session_id`."""
     wall_ms = runtime.wall_ms()
     created = await _load_creations(runtime, user_id)
     new_bots = {item.id for item in created if item.type == "application"}
@@ -120,7 +124,7 @@ async def load_review(
     grants = await load_grants(runtime, user_id, ITEM_TYPES)
     addresses = {grant.name for grant in grants if grant.access is Access.EMAIL}
     for grant in sorted(grants, key=lambda grant: grant.access in BOT_ACCESS and grant.added_at_ms):
-        item = grant.to_item(wall_ms, removable=is_operator or _may_remove(grant, user_id, wall_ms))
+        item = grant.to_item(wall_ms, removable=_may_remove(grant, user_id, session_id, wall_ms))
         is_listed_elsewhere = (item.type == "bot" and item.id in new_bots) or (
             item.type == "former_email" and item.name in addresses
         )
@@ -129,10 +133,12 @@ async def load_review(
     return [*items.values(), *created]
 
 
-def _may_remove(grant: Grant, user_id: int, wall_ms: int) -> bool:
-    """Return whether the user may remove some access. An intruder must not cut off the owner."""
+def _may_remove(grant: Grant, user_id: int, session_id: int | None, wall_ms: int) -> bool:
+    """Return whether a session may remove some access. An intruder must not cut off the owner."""
+    if session_id is None:
+        return True
     if grant.access is Access.FORMER_EMAIL:
-        return grant.is_suspect(user_id, wall_ms)
+        return grant.is_suspect(user_id, wall_ms) and grant.yields_to(created_ms(session_id))
     return not grant.is_managed
 
 
@@ -165,7 +171,10 @@ async def _load_creations(runtime: Runtime, user_id: int) -> list[ReviewItem]:
     await add(
         "application", [(created_ms(row.id), row.bot_id, row.name, 0) for row in applications]
     )
-    await add("integration", await _find_installs(runtime, user_id))
+    installs = await load_grants(runtime, user_id, [Access.INSTALLED_BOT])
+    await add(
+        "integration", [(row.added_at_ms, row.item_id, row.name, row.guild_id) for row in installs]
+    )
     for guild_id in await metadata.user_guild_ids(user_id):
         await add("role", await _find_promotions(runtime, user_id, guild_id))
     webhooks = await metadata.list_webhooks_by_user(user_id)
@@ -190,18 +199,6 @@ async def _load_creations(runtime: Runtime, user_id: int) -> list[ReviewItem]:
     }
     await add("operator", [*appointed.values()])
     return items
-
-
-async def _find_installs(runtime: Runtime, user_id: int) -> list[_Creation]:
-    """Return the bots that a user has recently added to guilds, whoever owns them."""
-    after = first_id(runtime.wall_ms() - RECENT_MS)
-    events = await runtime.metadata.security_changes(user_id, ["bot_added"], after)
-    return [
-        (created_ms(event.id), f"{row.guild_id}.{id}", event.detail or "?", row.guild_id)
-        for id, event in {event.target_id or 0: event for event in events}.items()
-        for row in await runtime.metadata.list_integrations(id)
-        if row.user_id == user_id
-    ]
 
 
 async def _find_promotions(runtime: Runtime, user_id: int, guild_id: int) -> list[_Creation]:
@@ -240,7 +237,8 @@ async def _find_promotions(runtime: Runtime, user_id: int, guild_id: int) -> lis
 async def _remove(scope: Scope, user_id: int, type: ItemType, id: str) -> bool:
     """Remove an item, and return whether it was on the list."""
     runtime = scope.runtime
-    items = await load_review(runtime, user_id, is_operator=not scope.caller.token)
+    session_id = (await require_active_session(scope)).session if scope.caller.token else None
+    items = await load_review(runtime, user_id, session_id=session_id)
     item = next((item for item in items if (item.type, item.id) == (type, id)), None)
     if item is None:
         return False
@@ -259,12 +257,11 @@ async def _remove(scope: Scope, user_id: int, type: ItemType, id: str) -> bool:
             params = {"guild_id": guild_id, "user_id": member_id, "role_id": role_id}
             await dispatch(runtime, delete_guild_member_role, scope.caller, params)
         case "webhook":
-            for webhook in await runtime.metadata.list_webhooks_by_user(user_id):
-                if webhook.id == int(id):
-                    await revoke_webhook(runtime, webhook)
+            params = {"user_id": user_id, "webhook": int(id)}
+            await dispatch(runtime, revoke_planted_webhook, SYSTEM, params)
         case "invite":
-            if (invite := await runtime.metadata.invite(id)) is not None:
-                await revoke_invite(runtime, invite)
+            params = {"user_id": user_id, "invite": id}
+            await dispatch(runtime, revoke_planted_invite, SYSTEM, params)
         case "friend":
             user = Principal(kind="user", user_id=user_id)
             await dispatch(runtime, delete_relationship, user, {"user_id": int(id)})
@@ -292,6 +289,25 @@ async def remove_grant(scope: SystemUserScope, body: GrantRemoval) -> None:
     elif event_type := _REMOVAL_EVENTS.get(body.type):
         name = None if body.type == "email" else grants[0].name or None
         plan.record(await build_security_event(scope, event_type, name))
-    # The owner's address must be able to undo this, as it can undo a change in the settings.
-    is_owners = body.type == "email" and not grants[0].is_suspect(user_id, runtime.wall_ms())
-    await commit_account_change(plan, take_back=is_owners and bool(body.login))
+    if address := plan.find(Access.EMAIL):
+        # The owner's address must be able to undo this, as it can undo a change in the settings.
+        take_back = bool(body.login) and not address.is_suspect(user_id, runtime.wall_ms())
+        plan.store += await prepare_removal_notice(scope, address.added_by, take_back=take_back)
+    await announce_account_change(plan)
+    await plan.commit()
+    runtime.email.wakeup.set()
+
+
+@operation(name="revoke_planted_webhook")
+async def revoke_planted_webhook(scope: SystemUserScope, webhook: int) -> None:
+    """Delete a webhook that a user has created, unless somebody else has taken it over."""
+    for row in await scope.runtime.metadata.list_webhooks_by_user(scope.aggregate.id):
+        if row.id == webhook:
+            await revoke_webhook(scope.runtime, row)
+
+
+@operation(name="revoke_planted_invite")
+async def revoke_planted_invite(scope: SystemUserScope, invite: str) -> None:
+    """Delete an invite that a user has created."""
+    if (row := await scope.runtime.metadata.invite(invite)) is not None:
+        await revoke_invite(scope.runtime, row)

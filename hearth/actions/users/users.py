@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from hearth.actions.guilds.former_names import former_name_rows
 from hearth.actions.messages.automod import screen_profile
 from hearth.actions.messages.files.assets import IMAGE_BODY_BYTES, ImageChange, prepare_image_change
+from hearth.actions.users.auth.former_usernames import build_rename_event
 from hearth.actions.users.auth.grants import load_grants
 from hearth.actions.users.auth.history import build_security_event
 from hearth.actions.users.auth.login import reauthenticate
@@ -201,6 +202,8 @@ async def update_my_user(scope: UserScope, body: MyUserPatch) -> PrivateUserObje
         plan.store.append(credential)
         plan.steps += security_email_steps(scope, caller_id, "password")
         plan.record(await build_security_event(scope, "password_changed"))
+    if not bot and user.username != before.username:
+        plan.record(await build_rename_event(scope, before.username))
     profile_rows = [*([] if account == old else [account]), *images, *banner.save]
     plan.store += profile_rows
     plan.delete += delete + banner.delete
@@ -209,7 +212,7 @@ async def update_my_user(scope: UserScope, body: MyUserPatch) -> PrivateUserObje
     rendered = await render_own_user(runtime, caller_id, user=user, account=account, email=email)
     if save or profile_rows or email is not None:
         plan.events.append(UserUpdate(caller_id, rendered))
-    plan.steps += await _show_user_steps(runtime, before) if save else []
+    plan.steps += await show_user_steps(runtime, before) if save else []
     try:
         if plan.events or plan.delete:
             await plan.commit(save)
@@ -237,7 +240,7 @@ async def _plan_email_change(plan: Revocation, user: User, change: EmailChange) 
     plan.record(await build_security_event(scope, type))
 
 
-async def _show_user_steps(runtime: Runtime, before: User) -> list[Step]:
+async def show_user_steps(runtime: Runtime, before: User) -> list[Step]:
     """Return the follow-ups that tell a user's guilds of a new name or avatar."""
     names = {"username": before.username, "global_name": before.global_name or ""}
     return [

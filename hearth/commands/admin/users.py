@@ -116,6 +116,10 @@ def reset_user(
     else:
         created = operator.call("create_reset_link", {"user": name})
     operator.show(created, created["link"])
+    if created.get("ended") and not operator.as_json:
+        click.echo("Removed or stopped:", err=True)
+        for item in created["ended"]:
+            click.echo(escape_and_indent(_format_item(item)), err=True)
     if remove_all:
         _warn_of_remains(operator, name)
 
@@ -127,7 +131,8 @@ def secure_user(operator: AdminClient, name: str) -> None:
     """Get an intruder out of an account, and print a password reset link for its owner.
 
     This ends all sessions, and removes the password, the passkeys and whatever else lets somebody
-    in. An email address, authenticator or bot token stays if it is older than 30 days.
+    in. An email address, authenticator or bot token stays if it is older than 30 days. A username
+    that was changed in that time is restored.
     """
     value = operator.call("secure_user", {"user": name})
     lines = [f"{name} is logged out everywhere."]

@@ -3,6 +3,7 @@
 from typing import Final
 
 from hearth.core.i18n.texts import (
+    AccessTexts,
     AccountEmailTexts,
     ArchiveTexts,
     DigestEmailTexts,
@@ -97,6 +98,33 @@ ENGLISH: Final = Translations(
             "If this was not you, set a new password now.",
         ),
         button="Set a new password",
+    ),
+    secured=AccountEmailTexts(
+        subject="Your account was secured",
+        text=(
+            "Your account {user} on {server} was secured. All other devices were logged out, and"
+            " whatever an intruder may have added was removed.",
+            "These no longer work: {facts}.",
+            "If any of them were yours, set them up again. If you did not ask for this, contact"
+            " the person who runs the server.",
+        ),
+        button="Check your account",
+    ),
+    access=AccessTexts(
+        password="the old password",  # noqa: S106
+        username="a recently changed username",
+        passkey="passkeys",
+        identity="linked accounts",
+        email="the email address that the account had",
+        former_email="links that take the account back",
+        second_factor="two-factor authentication",
+        recovery_key="the old recovery key",
+        authorization="authorized apps",
+        bot="recent bot tokens, secrets or endpoints",
+        application_url="recent redirect or install URLs",
+        webhook="recent webhooks",
+        invite="recent invites",
+        integration="bots that were recently added to communities",
     ),
     way_added=AccountEmailTexts(
         subject="Your account has a new login method",

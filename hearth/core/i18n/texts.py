@@ -23,6 +23,25 @@ class AccountEmailTexts(Struct, frozen=True, gc=False, kw_only=True):
     after: str = ""
 
 
+class AccessTexts(Struct, frozen=True, gc=False, kw_only=True):
+    """The kinds of access that a recovery can end, as parts of a list."""
+
+    password: str
+    username: str
+    passkey: str
+    identity: str
+    email: str
+    former_email: str
+    second_factor: str
+    recovery_key: str
+    authorization: str
+    bot: str
+    application_url: str
+    webhook: str
+    invite: str
+    integration: str
+
+
 class DigestEmailTexts(Struct, frozen=True, gc=False, kw_only=True):
     """The email about missed messages."""
 
@@ -128,6 +147,8 @@ class Translations(Struct, frozen=True, gc=False, kw_only=True):
     address_replaced: AccountEmailTexts
     factor_added: AccountEmailTexts
     password_changed: AccountEmailTexts
+    secured: AccountEmailTexts
+    access: AccessTexts
     way_added: AccountEmailTexts
     operator_reset: AccountEmailTexts
     login: AccountEmailTexts

@@ -112,6 +112,12 @@ class Application(Struct, frozen=True, gc=False, kw_only=True):
     install_permissions: int = 0
     custom_install_url: str | None = None
 
+    @property
+    def user_urls(self) -> list[str]:
+        """The URLs to which the application sends users."""
+        urls = (*self.redirect_uris, self.custom_install_url)
+        return [url for url in dict.fromkeys(urls) if url]
+
 
 def hash_client_secret(secret: str) -> bytes:
     """Return the stored form of a client secret."""

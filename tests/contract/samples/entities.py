@@ -630,6 +630,7 @@ security_event = SecurityEvent(
     os="Linux",
     platform="Firefox",
     alert=True,
+    skeleton="wiki",
 )
 former_address = FormerAddress(
     id=976,

@@ -156,18 +156,20 @@ async def test_securing_an_account_ends_every_kind_of_access(
         await button(dialog, "Secure account").click()
         recovery_key = await page.locator("code").inner_text()
         ended = page.get_by_role("list", name="Removed or stopped")
-        for name in ("Backdoor", ADDRESS, "Recovery key", "Spy"):
+        for name in (
+            "Backdoor",
+            ADDRESS,
+            "Recovery key",
+            "Spy",
+            "Leak",
+            intruder.secrets["invite"],
+        ):
             await expect(ended).to_contain_text(name)
-        await expect(button(page, "Remove Leak")).to_be_visible()
+        await expect(button(page, "Remove Spy")).to_be_visible()
         await look(page, "review")
-        # The bot appears twice: as an application, and as a member of the community.
-        await button(page, "Remove Spy").last.click()
-        await expect(button(page, "Remove Spy")).to_have_count(1)
         await button(page, "Remove Spy").click()
         await button(page.get_by_role("dialog"), "Remove").click()
         await expect(button(page, "Remove Spy")).to_have_count(0)
-        for name in ("Leak", intruder.secrets["invite"]):
-            await remove(page, name)
         left = page.get_by_role("list", name="Review access").locator("b")
         await expect(left).to_have_text(["First passkey"])
         await expect(page.locator("code")).to_have_text(recovery_key)
@@ -187,7 +189,7 @@ async def test_securing_an_account_ends_every_kind_of_access(
 
     await navigate(page, "/settings/sessions")
     history = page.get_by_role("region", name="Recent activity")
-    await expect(history.get_by_role("listitem").first).to_contain_text("Account secured")
+    await expect(history.get_by_role("listitem").nth(1)).to_contain_text("Account secured")
     await expect(history).to_contain_text("Passkey added (Backdoor)")
     await look(page, "devices")
     await look(page, "history", history)
@@ -241,6 +243,9 @@ async def test_a_replaced_address_takes_the_account_back_and_leads_to_the_review
     box.letters.clear()
     await succeed(thief, "PATCH", "/users/@me", {"email": ADDRESS, "password": PASSWORD})
     invite = await create_invite(thief)
+    other = await succeed(thief, "POST", "/auth/login", {"login": "eve", "password": PASSWORD})
+    thief.token = other["token"]
+    await succeed(thief, "PATCH", "/users/@me", {"username": "mallory", "password": PASSWORD})
 
     eve = await visitor(browser)
     page = eve.page
@@ -250,6 +255,9 @@ async def test_a_replaced_address_takes_the_account_back_and_leads_to_the_review
     await page.get_by_label("New password", exact=True).fill(NEW_PASSWORD)
     await button(page, "Save password").click()
     await expect(button(page, "Remove eve@mail.test")).to_be_visible()
+    await expect(page.get_by_text("Your username is eve again.")).to_be_visible()
+    await expect(page.get_by_role("list", name="Removed or stopped")).to_contain_text(ADDRESS)
+    await look(page, "taken-back")
     await remove(page, invite)
     assert (await clients("bob").get(f"/invites/{invite}")).status == 404
     await thief.close()

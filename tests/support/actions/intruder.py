@@ -73,6 +73,9 @@ async def prove_with_passkey(app, token, device):
 class Planted:
     """Dan, an operator who owns a community. `probes` say whether each kind of access works."""
 
+    FIRST_NAME = "daniel"
+    """The username until `plant_lasting` changes it to "dan"."""
+
     def __init__(self, app, box, club, monkeypatch):
         self.app, self.box, self.club = app, box, club
         club.configure()
@@ -87,18 +90,21 @@ class Planted:
 
     async def log_in(self):
         self.app.clock.seconds += 60
-        body = {"ticket": (await log_in(self.app, "dan"))["ticket"], "code": totp_code(self.app)}
+        body = {
+            "ticket": (await log_in(self.app, self.FIRST_NAME))["ticket"],
+            "code": totp_code(self.app),
+        }
         return (await self.call(None, "login_with_totp", body))["token"]
 
     async def create(self):
         """Create the account with a second factor, and return two new sessions."""
         app = self.app
-        first = await register(app, "dan")
+        first = await register(app, self.FIRST_NAME)
         self.id = (await app.entry.tokens.authenticate(first)).user_id
-        await run_admin(app, "add_operator", user="dan")
+        await run_admin(app, "add_operator", user=self.FIRST_NAME)
         await run_admin(app, "add_operator", user="ann")
         await app.join(self.id)
-        await run_admin(app, "transfer_guild", guild="Den", user="dan")
+        await run_admin(app, "transfer_guild", guild="Den", user=self.FIRST_NAME)
         await create_application(app)
         app.clock.seconds += 2 * DAY_S  # What the first day adds is the owner's.
         self.backup_codes = (await enable_totp(app, first))["backup_codes"]
@@ -119,13 +125,19 @@ class Planted:
 
     async def _resets(self, code):
         await require_enabled(self.app.leader, self.id, undelete=True)
-        return (await self.call(None, "check_reset_link", {"token": code}))["username"] == "dan"
+        return (await self.call(None, "check_reset_link", {"token": code}))["username"] is not None
 
     async def plant_lasting(self, token):
         """Plant what still works after a month."""
         app, probes, metadata = self.app, self.probes, self.app.leader.metadata
-        login = {"login": "dan", "undelete": True, **PROOF}
-        probes[Access.PASSWORD] = lambda: self.call(None, "login", login)
+
+        async def use_password():
+            (user,) = await metadata.users([self.id])
+            await self.call(None, "login", {"login": user.username, "undelete": True, **PROOF})
+
+        probes[Access.PASSWORD] = use_password
+        made = await self.call(token, "regenerate_backup_codes", PROOF | {"regenerate": True})
+        self.backup_codes = made["backup_codes"]
 
         device, _ = await add_passkey(app, token)
 
@@ -152,6 +164,13 @@ class Planted:
 
         await confirm_address(app, self.box, token, "first@mail.test")
         await self._plant_bot(token)
+
+        await self.call(token, "update_my_user", PROOF | {"username": "dan"})
+
+        async def is_renamed():
+            return (await metadata.users([self.id]))[0].username == "dan"
+
+        probes[Access.USERNAME] = is_renamed
 
         channel = {"channel_id": TEXT}
         invite = await self.call(token, "create_channel_invite", {"max_age": 0}, **channel)
@@ -200,6 +219,15 @@ class Planted:
             return bool(application and application.interactions_endpoint_url and not is_paused)
 
         probes[Access.INTERACTIONS_URL] = has_endpoint
+        urls = {"redirect_uris": ["https://bot.example/back"]}
+        urls["custom_install_url"] = "https://bot.example/add"
+        await self.call(token, "update_application", urls, application_id=id)
+
+        async def has_url():
+            application = await app.entry.applications.find(id)
+            return bool(application and application.user_urls)
+
+        probes[Access.APPLICATION_URL] = has_url
 
     async def plant_fleeting(self, token, *, is_old):
         """Plant what expires soon."""

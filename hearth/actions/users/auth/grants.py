@@ -5,6 +5,7 @@ from collections.abc import Collection
 from msgspec import Struct
 from msgspec.structs import replace
 
+from hearth.actions.users.auth.former_usernames import find_suspect_rename
 from hearth.actions.users.auth.login_methods import identity_object
 from hearth.actions.users.auth.one_time_links import (
     EMAIL_RESET_KIND,
@@ -21,6 +22,7 @@ from hearth.core.users.auth.access import RECENT_MS, SETTLE_MS, Access, is_from_
 from hearth.core.users.auth.models import RECOVERY_KEY_KIND
 from hearth.core.users.auth.security import ItemType, ReviewItem, SecurityEvent, SecurityEventType
 from hearth.core.users.models import Application
+from hearth.runtime.outbox import Step
 from hearth.runtime.runtime import Runtime
 
 BOT_ACCESS = Access.BOT_TOKEN, Access.CLIENT_SECRET, Access.INTERACTIONS_URL
@@ -35,18 +37,34 @@ ITEM_TYPES: dict[Access, ItemType] = {
     Access.RECOVERY_KEY: "recovery_key",
     Access.AUTHORIZATION: "authorization",
     **dict.fromkeys(BOT_ACCESS, "bot"),
+    Access.APPLICATION_URL: "application_url",
 }
 """The access that users get to see in a list."""
 
-_ADDED_BY: dict[SecurityEventType, Access] = {
-    "app_authorized": Access.AUTHORIZATION,
-    "recovery_key_created": Access.RECOVERY_KEY,
-    "secured": Access.RECOVERY_KEY,
-    "second_factor_enabled": Access.SECOND_FACTOR,
-    "email_changed": Access.EMAIL,
-    "email_restored": Access.EMAIL,
-    "app_secret_reset": Access.CLIENT_SECRET,
-    "app_changed": Access.INTERACTIONS_URL,
+ENDED_TYPES: dict[Access, ItemType] = {
+    **ITEM_TYPES,
+    Access.USERNAME: "username",
+    Access.WEBHOOK: "webhook",
+    Access.INVITE: "invite",
+    Access.INSTALLED_BOT: "integration",
+}
+"""The access that a recovery reports if it ends it."""
+
+_GUILD_ACCESS = Access.WEBHOOK, Access.INVITE, Access.INSTALLED_BOT
+"""The access that belongs to a guild. Every earlier login may have added it."""
+
+_ADDED_BY: dict[Access, tuple[SecurityEventType, ...]] = {
+    Access.AUTHORIZATION: ("app_authorized",),
+    Access.RECOVERY_KEY: ("recovery_key_created", "secured"),
+    Access.PASSKEY: ("passkey_added",),
+    Access.IDENTITY: ("identity_added",),
+    Access.SECOND_FACTOR: ("second_factor_enabled",),
+    Access.BACKUP_CODE: ("backup_codes_created", "secured"),
+    Access.EMAIL: ("email_changed", "email_restored"),
+    Access.BOT_TOKEN: ("bot_token_reset",),
+    Access.CLIENT_SECRET: ("app_secret_reset",),
+    Access.INTERACTIONS_URL: ("app_changed",),
+    **dict.fromkeys(_GUILD_ACCESS, ("login",)),
 }
 
 _LINK_KINDS = {
@@ -55,18 +73,18 @@ _LINK_KINDS = {
     Access.RECOVERY_KEY: RECOVERY_KEY_KIND,
 }
 
-_SET_UP_AT_SIGNUP = Access.EMAIL, Access.FORMER_EMAIL, Access.SECOND_FACTOR
-
 
 class Grant(Struct, kw_only=True):
-    """One piece of access. Deleting its `rows` ends it, except for `BOT_ACCESS`.
+    """One piece of access. It ends with its `rows`, or with a `step` in another aggregate.
 
-    `session_ids` are the sessions that have added it recently. `added_at_ms` is 0 if unknown.
+    `session_ids` are the sessions that may have added it. `added_at_ms` is 0 if unknown.
     """
 
     access: Access
     rows: list[Entity] = []
+    step: Step | None = None
     id: int = 0
+    guild_id: int = 0
     name: str = ""
     added_at_ms: int = 0
     session_ids: set[int | None] = set()
@@ -75,21 +93,36 @@ class Grant(Struct, kw_only=True):
 
     @property
     def added_by(self) -> int | None:
-        """One of `session_ids`. Only an authorization can have several."""
+        """One of `session_ids`. An address has no more."""
         return next(iter(self.session_ids), None)
+
+    @property
+    def item_id(self) -> str:
+        """Its ID in the review."""
+        if self.access is Access.INVITE:
+            return self.name
+        return f"{self.guild_id}.{self.id}" if self.guild_id else str(self.id)
 
     def is_suspect(self, user_id: int, wall_ms: int, *, trusts_signup: bool = True) -> bool:
         """Return whether an intruder may have added it.
 
-        Everything in a young account is recent. With `trusts_signup`, the address and the second
-        factor that its first session set up are exempt, so that they can protect it.
+        Everything in a young account is recent. With `trusts_signup`, what its first session set
+        up on the first day is exempt.
         """
         if self.access is Access.RECOVERY_KEY:
             return bool(self.session_ids)  # The key from the sign-up has no entry in the history.
-        is_exempt = trusts_signup and self.access in _SET_UP_AT_SIGNUP
+        is_exempt = trusts_signup and len(self.session_ids) == 1
         if is_exempt and is_from_signup(user_id, self.added_by, self.added_at_ms):
             return False
         return is_recent(self.added_at_ms, wall_ms)
+
+    def yields_to(self, held_since_ms: int) -> bool:
+        """Return whether a session, address or key that somebody has held since then may end it.
+
+        A replaced address can take the account back. Whoever came later may be the intruder that
+        it would remove, so neither their password nor their own recovery may cancel its link.
+        """
+        return self.access is not Access.FORMER_EMAIL or held_since_ms < self.added_at_ms
 
     def can_take_back(self, user_id: int, session_id: int, wall_ms: int) -> bool:
         """Return whether an address that a session shuts out gets a link that undoes this.
@@ -104,8 +137,8 @@ class Grant(Struct, kw_only=True):
     def to_item(self, wall_ms: int, *, removable: bool) -> ReviewItem:
         """Return it as its user sees it."""
         return ReviewItem(
-            type=ITEM_TYPES[self.access],
-            id=str(self.id),
+            type=ENDED_TYPES[self.access],
+            id=self.item_id,
             name=self.name,
             created_at=timestamp(self.added_at_ms) if self.added_at_ms else None,
             recent=is_recent(self.added_at_ms, wall_ms),
@@ -116,7 +149,7 @@ class Grant(Struct, kw_only=True):
 async def load_grants(runtime: Runtime, user_id: int, kinds: Collection[Access]) -> list[Grant]:
     """Return a user's access of these kinds. Sessions and passwords are not included."""
     changes: list[SecurityEvent] = []
-    if types := [type for type, access in _ADDED_BY.items() if access in kinds]:
+    if types := sorted({type for access in kinds for type in _ADDED_BY.get(access, ())}):
         after = first_id(runtime.wall_ms() - RECENT_MS)
         changes = await runtime.metadata.security_changes(user_id, types, after)
     grants: list[Grant] = []
@@ -136,9 +169,17 @@ async def require_grant(runtime: Runtime, user_id: int, access: Access, id: int)
 
 
 def _apply_history(grant: Grant, changes: list[SecurityEvent]) -> None:
-    types = [type for type, access in _ADDED_BY.items() if access is grant.access]
+    types = _ADDED_BY.get(grant.access, ())
     events = [row for row in changes if row.type in types and row.target_id in (None, grant.id)]
+    if grant.access in _GUILD_ACCESS:
+        earlier = [row for row in events if created_ms(row.id) <= grant.added_at_ms]
+        grant.session_ids = {row.session_id for row in earlier}
+        return
     if not events:
+        return
+    if grant.access in (Access.PASSKEY, Access.IDENTITY):
+        # Entries of earlier versions don't name their method, so each may be about any.
+        grant.session_ids = {row.session_id for row in events}
         return
     if grant.access is not Access.AUTHORIZATION:  # Only there do earlier tokens stay valid.
         events = events[-1:]
@@ -168,6 +209,7 @@ async def _load(runtime: Runtime, user_id: int, access: Access) -> list[Grant]:
                     id=row.id,
                     name=row.name,
                     added_at_ms=created_ms(row.id),
+                    session_ids={user_id},  # Only one from the sign-up has no entry in the history.
                 )
                 for row in await metadata.passkeys(user_id)
             ]
@@ -197,6 +239,14 @@ async def _load(runtime: Runtime, user_id: int, access: Access) -> list[Grant]:
             applications = await metadata.owned_applications(user_id)
             found = [await _load_bot_access(runtime, row, access) for row in applications]
             return [grant for grant in found if grant is not None]
+        case Access.APPLICATION_URL:
+            return await _load_application_urls(runtime, user_id)
+        case Access.INSTALLED_BOT:
+            return await _load_installs(runtime, user_id)
+        case Access.USERNAME:
+            return await _load_rename(runtime, user_id)
+        case Access.WEBHOOK | Access.INVITE:
+            return await _load_guild_access(runtime, user_id, access)
         case _:
             raise ValueError(f"{access} has no stored grants")
 
@@ -224,6 +274,7 @@ async def _load_identities(runtime: Runtime, user_id: int) -> list[Grant]:
             id=row.id,
             name=provider_name(runtime, row.issuer),
             added_at_ms=created_ms(row.id),
+            session_ids={user_id},  # Only one from the sign-up has no entry in the history.
             is_managed=identity_object(runtime, row).managed,
         )
         for row in await runtime.metadata.identities(user_id)
@@ -254,7 +305,8 @@ async def _load_address(runtime: Runtime, user_id: int) -> list[Grant]:
 async def _load_bot_access(
     runtime: Runtime, application: Application, access: Access
 ) -> Grant | None:
-    grant = Grant(access=access, id=application.bot_id, name=application.name)
+    step = Step("revoke_bot_access", {"user_id": application.bot_id, "access": access.name})
+    grant = Grant(access=access, step=step, id=application.bot_id, name=application.name)
     if access is Access.BOT_TOKEN:
         tokens = await runtime.metadata.user_tokens(application.bot_id)
         return replace(grant, added_at_ms=tokens[-1].created_at_ms) if tokens else None
@@ -262,3 +314,88 @@ async def _load_bot_access(
     if access is Access.CLIENT_SECRET:
         return grant if application.secret_hash else None
     return grant if application.interactions_endpoint_url else None
+
+
+async def _load_application_urls(runtime: Runtime, user_id: int) -> list[Grant]:
+    grants: list[Grant] = []
+    for application in await runtime.metadata.owned_applications(user_id):
+        for url in application.user_urls:
+            event = await runtime.metadata.last_url_addition(user_id, application.bot_id, url)
+            if event is None:
+                continue
+            added_at_ms = created_ms(event.id)
+            params = {"user_id": application.bot_id, "url": url, "added_at_ms": added_at_ms}
+            grant = Grant(
+                access=Access.APPLICATION_URL,
+                step=Step("revoke_application_url", params),
+                id=event.id,
+                name=url,
+                added_at_ms=added_at_ms,
+                session_ids={event.session_id},
+            )
+            grants.append(grant)
+    return grants
+
+
+async def _load_rename(runtime: Runtime, user_id: int) -> list[Grant]:
+    """Return a recent change of the username, under the name that it has replaced."""
+    change = await find_suspect_rename(runtime, user_id)
+    if change is None or change.skeleton is None:
+        return []
+    name = change.detail or ""
+    holder = await runtime.metadata.user_by_skeleton(change.skeleton)
+    # A node of an earlier version, or a restore, may have given the name to somebody else.
+    if holder is not None and (holder.id != user_id or holder.username == name):
+        return []
+    grant = Grant(
+        access=Access.USERNAME,
+        name=name,
+        added_at_ms=created_ms(change.id),
+        session_ids={change.session_id},
+    )
+    return [grant]
+
+
+async def _load_installs(runtime: Runtime, user_id: int) -> list[Grant]:
+    """Return the bots that a user has recently added to guilds, whoever owns them."""
+    after = first_id(runtime.wall_ms() - RECENT_MS)
+    events = await runtime.metadata.security_changes(user_id, ["bot_added"], after)
+    return [
+        Grant(
+            access=Access.INSTALLED_BOT,
+            step=Step("delete_guild_integration", {"guild_id": row.guild_id, "integration_id": id}),
+            id=id,
+            guild_id=row.guild_id,
+            name=event.detail or "?",
+            added_at_ms=created_ms(event.id),
+        )
+        for id, event in {event.target_id or 0: event for event in events}.items()
+        for row in await runtime.metadata.list_integrations(id)
+        if row.user_id == user_id
+    ]
+
+
+async def _load_guild_access(runtime: Runtime, user_id: int, access: Access) -> list[Grant]:
+    """Return the invites, or the webhooks with a URL, that a user has created."""
+    if access is Access.INVITE:
+        return [
+            Grant(
+                access=access,
+                step=Step("revoke_planted_invite", {"user_id": user_id, "invite": row.code}),
+                name=row.code,
+                added_at_ms=row.created_at_ms,
+            )
+            for row in await runtime.metadata.list_invites_by_user(user_id)
+            if row.expires_at_ms is None or row.expires_at_ms > runtime.wall_ms()
+        ]
+    return [
+        Grant(
+            access=access,
+            step=Step("revoke_planted_webhook", {"user_id": user_id, "webhook": row.id}),
+            id=row.id,
+            name=row.name,
+            added_at_ms=created_ms(row.id),
+        )
+        for row in await runtime.metadata.list_webhooks_by_user(user_id)
+        if row.token_hash
+    ]

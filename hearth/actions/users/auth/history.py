@@ -28,6 +28,7 @@ _ALERTS: frozenset[SecurityEventType] = frozenset(
         "identity_added",
         "email_changed",
         "email_removed",
+        "username_changed",
         "second_factor_disabled",
         "backup_codes_created",
         "recovery_key_created",
@@ -35,6 +36,7 @@ _ALERTS: frozenset[SecurityEventType] = frozenset(
         "bot_token_reset",
         "app_secret_reset",
         "app_changed",
+        "app_url_added",
         "operator_action",
     }
 )

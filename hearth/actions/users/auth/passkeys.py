@@ -216,7 +216,7 @@ async def create_passkey(scope: HumanScope, body: PasskeyCreate) -> PasskeyCreat
         raise tickets.invalid_ticket_error()
     passkey = await verify_new_passkey(runtime, caller_id, challenge, body.credential or "", name)
     steps = security_email_steps(scope, caller_id, "login method")
-    event = await build_security_event(scope, "passkey_added", name)
+    event = await build_security_event(scope, "passkey_added", name, target_id=passkey.id)
     try:
         async with follow_up(scope, *steps) as entries:
             await _save_passkey(runtime, passkey, challenge, used_challenges, [event.row, *entries])

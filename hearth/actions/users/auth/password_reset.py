@@ -4,8 +4,10 @@ import msgspec
 from msgspec.structs import replace
 
 from hearth.actions.users.auth.attempts import begin_attempt
+from hearth.actions.users.auth.former_usernames import find_former_owner
 from hearth.actions.users.auth.grants import load_grants
 from hearth.actions.users.auth.history import build_security_event, client_params
+from hearth.actions.users.auth.login_methods import load_login_methods
 from hearth.actions.users.auth.mfa_codes import consume_mfa_code
 from hearth.actions.users.auth.one_time_links import (
     EMAIL_RESET_KIND,
@@ -17,13 +19,10 @@ from hearth.actions.users.auth.one_time_links import (
     require_one_time_link,
 )
 from hearth.actions.users.auth.passwords import hash_password
-from hearth.actions.users.auth.recovery_keys import hash_recovery_key
+from hearth.actions.users.auth.recovery import commit_recovery, renew_backup_codes
+from hearth.actions.users.auth.recovery_keys import KEY_TTL_MS, hash_recovery_key
 from hearth.actions.users.auth.registration import MAX_NAME_INPUT_LENGTH, throttle_by_ip
 from hearth.actions.users.auth.revocation import Revocation, plan_revocation
-from hearth.actions.users.auth.secure import commit_account_change
-from hearth.actions.users.auth.security_emails import (
-    security_email_steps,
-)
 from hearth.actions.users.auth.tokens import (
     issue_token,
     reenable_account,
@@ -32,8 +31,10 @@ from hearth.actions.users.auth.tokens import (
 )
 from hearth.actions.users.email_addresses import (
     confirmed_address,
+    decrypt_address,
     email_disabled_error,
     is_link_valid,
+    load_former_addresses,
 )
 from hearth.actions.users.email_queue import (
     acquire_email_quota,
@@ -45,12 +46,12 @@ from hearth.core.errors import (
     INVALID_LINK,
     ApiError,
 )
-from hearth.core.ids import created_ms
+from hearth.core.ids import MAX_ID, created_ms
 from hearth.core.notifications.email.models import EmailAddress
 from hearth.core.operations import SYSTEM, operation
 from hearth.core.rate_limits import Rate
 from hearth.core.users import usernames
-from hearth.core.users.auth.access import SETTLE_MS, Access, Trigger
+from hearth.core.users.auth.access import SETTLE_MS, SIGNUP_PERIOD_MS, Access, Trigger
 from hearth.core.users.auth.models import (
     ACTIVE,
     DISABLED,
@@ -61,10 +62,9 @@ from hearth.core.users.auth.models import (
     OneTimeLink,
     ResetLinkForm,
     ResetLinkStatusObject,
-    ResetObject,
     ResetPasswordForm,
 )
-from hearth.core.users.auth.security import TAKE_BACK_MS
+from hearth.core.users.auth.security import TAKE_BACK_MS, ResetObject
 from hearth.core.users.models import Credential
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.languages import accept_language, texts_for
@@ -106,9 +106,9 @@ async def _send_reset_emails(runtime: Runtime, login: str, language: str) -> Non
         rows = await metadata.find_email_addresses(hash_email_address(runtime, login))
         users = await metadata.users([row.user_id for row in rows[:MAX_RESETS_PER_EMAIL]])
     else:
-        user = await metadata.user_by_name(
-            usernames.normalize_username(login[:MAX_NAME_INPUT_LENGTH])
-        )
+        name = usernames.normalize_username(login[:MAX_NAME_INPUT_LENGTH])
+        # An intruder may have renamed the account.
+        user = await metadata.user_by_name(name) or await find_former_owner(runtime, name)
         users = [] if user is None else [user]
     for user in users:
         account = await metadata.account(user.id)
@@ -154,9 +154,15 @@ async def check_reset_link(scope: PublicScope, body: ResetLinkForm) -> ResetLink
         if error.error is not INVALID_LINK:
             raise
         return ResetLinkStatusObject(username=None)
-    users = await runtime.metadata.users([link.user_id or 0])
+    user_id = link.user_id or 0
+    users = await runtime.metadata.users([user_id])
+    username = users[0].username if users else None
+    # Password managers save this name with the new password.
+    for rename in await load_grants(runtime, user_id, [Access.USERNAME]):
+        if rename.is_suspect(user_id, runtime.wall_ms()):
+            username = rename.name
     return ResetLinkStatusObject(
-        username=users[0].username if users else None,
+        username=username,
         restores_email=link.kind == _TAKE_BACK_KIND or msgspec.UNSET,
     )
 
@@ -164,7 +170,7 @@ async def check_reset_link(scope: PublicScope, body: ResetLinkForm) -> ResetLink
 # On a crash: the callee makes the whole change.
 @operation("POST", "/auth/reset", any_leader=True, extension=True)
 async def reset_password(scope: PublicScope, body: ResetPasswordForm) -> ResetObject:
-    """Set a new password with a reset link, and revoke all tokens of the account.
+    """Set a new password with a reset link, and end all sessions and whatever was recently added.
 
     A link from an email or a recovery key also needs a code if the account has a second factor.
     Without the code, the response asks for it. The link that an email address gets when it is
@@ -200,71 +206,132 @@ async def reset_password(scope: PublicScope, body: ResetPasswordForm) -> ResetOb
         link=link.hash, password_hash=await hash_password(body.password), code=given
     )
     attempt = None if given is None else await begin_attempt(scope, f"mfa {user_id}", user_id)
+    method = "signup" if await _is_unopened(runtime, user_id) else "reset"
     handler = take_account_back if link.kind == _TAKE_BACK_KIND else set_password
-    await dispatch(runtime, handler, SYSTEM, client_params(scope, user_id), request)
+    result = await dispatch(runtime, handler, SYSTEM, client_params(scope, user_id), request)
     if attempt is not None:
         await attempt.succeed()
     await runtime.counters.reset_failures(("name", user.username, None))
     await reenable_account(runtime, user_id)
-    return ResetObject(token=await issue_token(runtime, user, "reset", scope, is_local=is_local))
+    token = await issue_token(runtime, user, method, scope, is_local=is_local)
+    return replace(result or ResetObject(), token=token)
+
+
+async def _is_unopened(runtime: Runtime, user_id: int) -> bool:
+    """Return whether an operator has just made the account. Its first link is then its sign-up."""
+    if runtime.wall_ms() - created_ms(user_id) >= SIGNUP_PERIOD_MS:
+        return False
+    methods = await load_login_methods(runtime, user_id)
+    if methods.password or methods.passkeys or methods.identities:
+        return False
+    events = await runtime.metadata.security_events(user_id, MAX_ID, limit=10)
+    return all(event.detail in ("signup", "reset_link") for event in events)
 
 
 async def _needs_code(runtime: Runtime, user_id: int, link: OneTimeLink) -> bool:
-    """Return whether a link needs the second factor. An intruder's can't block a take-back."""
+    """Return whether a link needs the second factor.
+
+    An established factor always guards the account. A newer one may be an intruder's, so it can't
+    block an address or a key that is known to be the owner's.
+    """
     factors = await load_grants(runtime, user_id, [Access.SECOND_FACTOR])
-    if link.kind != _TAKE_BACK_KIND:
-        return bool(factors)
-    changed_at_ms = link.expires_at_ms - TAKE_BACK_MS
-    return any(
-        changed_at_ms - factor.added_at_ms > SETTLE_MS
-        or not factor.is_suspect(user_id, changed_at_ms)
-        for factor in factors
-    )
+    if not factors:
+        return False
+    factor = factors[0]
+    at_ms = runtime.wall_ms()
+    if link.kind == _TAKE_BACK_KIND:
+        at_ms = link.expires_at_ms - TAKE_BACK_MS
+    if at_ms - factor.added_at_ms > SETTLE_MS or not factor.is_suspect(user_id, at_ms):
+        return True
+    if link.kind == RECOVERY_KEY_KIND:
+        keys = await load_grants(runtime, user_id, [Access.RECOVERY_KEY])
+        return any(key.is_suspect(user_id, at_ms) for key in keys)
+    if link.kind == EMAIL_RESET_KIND:
+        # The address is trusted if it already has the link that undoes this factor.
+        address = await runtime.metadata.get_email_address(user_id)
+        formers = await load_former_addresses(runtime, user_id)
+        hashes = [row.hash for row in formers if created_ms(row.id) >= factor.added_at_ms]
+        return address is None or address.hash not in hashes
+    return False
 
 
 @operation(name="set_password", commits=True)
-async def set_password(scope: SystemUserScope, body: NewPassword) -> None:
-    """Use a reset link and store the new password. The aggregate's lock lets one request win."""
-    link = await scope.runtime.metadata.one_time_link(body.link)
-    if link is None or link.user_id != scope.aggregate.id:
+async def set_password(scope: SystemUserScope, body: NewPassword) -> ResetObject | None:
+    """Use a reset link and store the new password. The aggregate's lock lets one request win.
+
+    Return what has ended. An older leader returns nothing.
+    """
+    runtime, user_id = scope.runtime, scope.aggregate.id
+    link = await runtime.metadata.one_time_link(body.link)
+    if link is None or link.user_id != user_id:
         raise ApiError(INVALID_LINK)
-    plan = await _plan_new_password(scope, Trigger.PASSWORD_RESET, body)
+    held_since_ms = 0
+    spared: list[Access] = []
+    if link.kind == RECOVERY_KEY_KIND:
+        held_since_ms = link.expires_at_ms - KEY_TTL_MS
+    elif link.kind == EMAIL_RESET_KIND:
+        spared.append(Access.EMAIL)
+        for address in await load_grants(runtime, user_id, [Access.EMAIL]):
+            held_since_ms = address.added_at_ms
+    plan = await _plan_new_password(scope, Trigger.PASSWORD_RESET, body, held_since_ms, spared)
     plan.record(await build_security_event(scope, "password_reset"))
-    await plan.commit()
+    return await _commit_reset(plan)
 
 
 @operation(name="take_account_back", commits=True)
-async def take_account_back(scope: SystemUserScope, body: NewPassword) -> None:
-    """Restore a replaced address, and secure the account with a new password."""
+async def take_account_back(scope: SystemUserScope, body: NewPassword) -> ResetObject | None:
+    """Restore a replaced address, and secure the account with a new password.
+
+    Return what has ended. An older leader returns nothing.
+    """
     runtime, user_id = scope.runtime, scope.aggregate.id
     former = await runtime.metadata.former_address(body.link)
     if former is None or former.user_id != user_id:
         raise ApiError(INVALID_LINK)
-    plan = await _plan_new_password(scope, Trigger.SECURE, body)
-    # The oldest address wins, however often an intruder has changed it since.
-    for grant in await load_grants(runtime, user_id, [Access.EMAIL, Access.FORMER_EMAIL]):
-        if grant.access is Access.EMAIL or grant.id >= former.id:
-            plan.end(grant)
+    plan = await _plan_new_password(
+        scope, Trigger.SECURE, body, former.verified_at_ms, spared=[Access.EMAIL]
+    )
     address = EmailAddress(
         user_id=user_id,
         address=former.address,
         hash=former.hash,
         verified_at_ms=former.verified_at_ms,
     )
+    # The oldest address wins, however often an intruder has changed it since.
+    for grant in await load_grants(runtime, user_id, [Access.EMAIL, Access.FORMER_EMAIL]):
+        if grant.access is Access.FORMER_EMAIL and grant.id < former.id:
+            continue
+        if grant.name == decrypt_address(runtime, address):
+            plan.delete += grant.rows  # The owner loses nothing, so it isn't reported.
+        else:
+            plan.end(grant)
     event = await build_security_event(scope, "email_restored")
     plan.record(replace(event, row=replace(event.row, session_id=former.session_id)))
-    await commit_account_change(plan, address)
+    return await _commit_reset(plan, address)
 
 
 async def _plan_new_password(
-    scope: SystemUserScope, trigger: Trigger, body: NewPassword
+    scope: SystemUserScope,
+    trigger: Trigger,
+    body: NewPassword,
+    held_since_ms: int,
+    spared: list[Access],
 ) -> Revocation:
     user_id = scope.aggregate.id
-    spared: list[Access] = []
     if body.code is not None:
         await consume_mfa_code(scope.runtime, user_id, body.code)
-        spared.append(Access.SECOND_FACTOR)
-    plan = await plan_revocation(scope, trigger, spared=spared, trusts_signup=True)
+        spared = [*spared, Access.SECOND_FACTOR]
+    plan = await plan_revocation(
+        scope, trigger, spared=spared, trusts_signup=True, held_since_ms=held_since_ms
+    )
     plan.store.append(Credential(user_id=user_id, password_hash=body.password_hash))
-    plan.steps += security_email_steps(scope, user_id, "password")
     return plan
+
+
+async def _commit_reset(plan: Revocation, address: EmailAddress | None = None) -> ResetObject:
+    backup_codes = await renew_backup_codes(plan)
+    if backup_codes:
+        # A later recovery must end these too, in case this one was an intruder's.
+        plan.record(await build_security_event(plan.scope, "backup_codes_created", is_quiet=True))
+    await commit_recovery(plan, sets_password=True, address=address)
+    return ResetObject(ended=plan.ended_items(), backup_codes=backup_codes)

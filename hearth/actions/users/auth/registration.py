@@ -9,6 +9,7 @@ from hearth.actions.guilds.invites import (
     join_with_invite,
     validate_registration_invite,
 )
+from hearth.actions.users.auth.former_usernames import find_former_owner
 from hearth.actions.users.auth.one_time_links import require_one_time_link
 from hearth.actions.users.auth.passkey_protocol import relying_party
 from hearth.actions.users.auth.passwords import make_credential
@@ -275,7 +276,7 @@ async def throttle_by_ip(scope: PublicScope, action: str = "register") -> None:
 
 
 async def require_username_available(runtime: Runtime, name: str, except_id: int = 0) -> None:
-    """Reject a username that is taken by another user, or confusable with one that is."""
+    """Reject a username that another user has or recently had, or that is confusable with one."""
     if await _username_conflict(runtime, name, except_id) is not None:
         raise username_taken_error()
 
@@ -285,6 +286,8 @@ async def _username_conflict(runtime: Runtime, name: str, except_id: int = 0) ->
     for found in (
         await metadata.user_by_name(name),
         await metadata.user_by_skeleton(usernames.skeleton(name)),
+        # This comes last, so that a concurrent rename can't slip between the reads.
+        await find_former_owner(runtime, name),
     ):
         if found is not None and found.id != except_id:
             return _USERNAME_TAKEN

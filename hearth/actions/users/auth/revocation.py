@@ -6,7 +6,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.actions.messages.scheduled import hold_scheduled
-from hearth.actions.users.auth.grants import BOT_ACCESS, ITEM_TYPES, Grant, load_grants
+from hearth.actions.users.auth.grants import ENDED_TYPES, Grant, load_grants
 from hearth.actions.users.auth.revoked_sessions import revocation_rows
 from hearth.actions.users.auth.tokens import make_token, session_id_hash
 from hearth.core.commits import Entity
@@ -14,7 +14,7 @@ from hearth.core.errors import UNAUTHORIZED, ApiError
 from hearth.core.events.base import Event
 from hearth.core.operations import operation
 from hearth.core.ports.preconditions import Precondition
-from hearth.core.users.auth.access import EFFECTS, Access, Effect, Trigger
+from hearth.core.users.auth.access import EFFECTS, RECOVERIES, Access, Effect, Trigger
 from hearth.core.users.auth.security import ReviewItem
 from hearth.core.users.events import AuthSessionChange, SecurityEventCreate
 from hearth.core.users.models import Credential, Token
@@ -27,9 +27,12 @@ _NOT_GRANTS = {
     Access.OTHER_SESSION,
     Access.SCHEDULED_MESSAGE,
     Access.PASSWORD,
-    Access.INVITE,
 }
-"""Planned separately. Invites belong to their guilds, so an account's deletion revokes them."""
+"""Planned separately."""
+
+_ENDING_EFFECTS = Effect.ENDS, Effect.RECENT, Effect.AFTER_LOGIN, Effect.PLANTED
+
+AUTHORIZATION_BATCH = 500
 
 
 class Revocation(Struct):
@@ -43,6 +46,7 @@ class Revocation(Struct):
     sessions: list[Token] = []
     grants: list[Grant] = []
     """The sessions and the other access that end."""
+    ends_password: bool = False
     new_token: str = ""
     """The caller's next token, if theirs is renewed."""
 
@@ -50,13 +54,16 @@ class Revocation(Struct):
         """Add one piece of access."""
         self.grants.append(grant)
         self.delete += [row for row in grant.rows if row not in self.delete]
-        if grant.access in BOT_ACCESS:
-            params = {"user_id": grant.id, "access": grant.access.name}
-            self.steps.append(Step("revoke_bot_access", params))
+        if grant.step is not None:
+            self.steps.append(grant.step)
+
+    def find(self, access: Access) -> Grant | None:
+        """Return the first access of a kind that ends."""
+        return next((grant for grant in self.grants if grant.access is access), None)
 
     def ends(self, access: Access) -> bool:
         """Return whether any access of a kind ends."""
-        return any(grant.access is access for grant in self.grants)
+        return self.find(access) is not None
 
     def record(self, event: SecurityEventCreate) -> None:
         """Add an entry of the security history."""
@@ -66,7 +73,7 @@ class Revocation(Struct):
     def ended_items(self) -> list[ReviewItem]:
         """Return what the user may want to set up again."""
         wall_ms = self.scope.runtime.wall_ms()
-        shown = (grant for grant in self.grants if grant.access in ITEM_TYPES)
+        shown = (grant for grant in self.grants if grant.access in ENDED_TYPES)
         items = (grant.to_item(wall_ms, removable=False) for grant in shown)
         return [*{(item.type, item.id): item for item in items}.values()]
 
@@ -88,13 +95,15 @@ async def plan_revocation(
     keep_method_id: int | None = None,
     is_proven: bool = True,
     trusts_signup: bool = False,
+    held_since_ms: int = 0,
 ) -> Revocation:
     """Return all that an event ends for the user of the scope, whose lock the caller holds.
 
-    `sessions` and `chosen` select among the cells that say "if chosen". `spared` and
+    `sessions` and the kinds of access in `chosen` end in any case. `spared` and
     `keep_method_id` stay, because the caller has just used them. Only a request that `is_proven` by
     more than a token makes devices erase their drafts. With `trusts_signup`, what the user set up
-    when they signed up doesn't count as recent.
+    when they signed up doesn't count as recent. `held_since_ms` is when the caller got the session,
+    address or key with which they recover the account. It is 0 for an operator.
     """
     runtime, user_id = scope.runtime, scope.aggregate.id
     effects = {access: row[trigger] for access, row in EFFECTS.items()}
@@ -104,7 +113,7 @@ async def plan_revocation(
     ended_ids = {token.session for token in plan.sessions}
 
     def applies(access: Access) -> bool:
-        return access in chosen or effects[access] in (Effect.ENDS, Effect.RECENT, Effect.PLANTED)
+        return access in chosen or effects[access] in _ENDING_EFFECTS
 
     def should_end(grant: Grant) -> bool:
         if grant.access in chosen:
@@ -114,9 +123,13 @@ async def plan_revocation(
                 return not ended_ids.isdisjoint(grant.session_ids)
             # All other devices are out, including those that have logged themselves out.
             return bool(grant.session_ids - remaining)
+        if effects[grant.access] is Effect.AFTER_LOGIN:
+            return bool(grant.session_ids - {user_id})  # The sign-up is no login.
+        if grant.is_managed or not grant.yields_to(held_since_ms):
+            return False
         if effects[grant.access] is Effect.RECENT:
             return grant.is_suspect(user_id, runtime.wall_ms(), trusts_signup=trusts_signup)
-        return not grant.is_managed and grant.id != keep_method_id
+        return grant.id != keep_method_id
 
     kinds = [access for access in Access if access not in _NOT_GRANTS and applies(access)]
     for grant in await load_grants(runtime, user_id, kinds):
@@ -124,7 +137,8 @@ async def plan_revocation(
             plan.end(grant)
     if applies(Access.PASSWORD) and await runtime.metadata.credential(user_id) is not None:
         plan.store.append(Credential(user_id=user_id, password_hash=""))
-    if trigger is Trigger.SECURE:  # A later login from the intruder's device must send an email.
+        plan.ends_password = True
+    if trigger in RECOVERIES:  # A later login from the intruder's device must send an email.
         plan.delete += await runtime.metadata.list_known_devices(user_id)
     return plan
 
@@ -216,3 +230,21 @@ async def revoke_bot_access(scope: SystemUserScope, access: str) -> None:
     else:
         cleared = replace(application, interactions_endpoint_url=None)
         await runtime.commit(scope.aggregate, [cleared], [], [])
+
+
+@operation(name="revoke_application_url", commits=True)
+async def revoke_application_url(scope: SystemUserScope, url: str, added_at_ms: int) -> None:
+    """Remove a redirect or install URL, and end the logins that it may have collected."""
+    runtime, metadata = scope.runtime, scope.runtime.metadata
+    application = await metadata.bot_application(scope.aggregate.id)
+    if application is None:
+        return
+    others = tuple(other for other in application.redirect_uris if other != url)
+    cleared = replace(application, redirect_uris=others)
+    if application.custom_install_url == url:
+        cleared = replace(cleared, custom_install_url=None)
+    await runtime.commit(scope.aggregate, [cleared], [], [])
+    while collected := await metadata.list_authorizations_via(
+        application.id, url, added_at_ms, AUTHORIZATION_BATCH
+    ):
+        await runtime.commit(scope.aggregate, [], collected, [])

@@ -6,25 +6,20 @@ from hearth.actions.users.auth import tickets
 from hearth.actions.users.auth.history import build_security_event
 from hearth.actions.users.auth.login import reauthenticate
 from hearth.actions.users.auth.login_methods import identity_object, passkey_domain
-from hearth.actions.users.auth.mfa import generate_backup_codes
 from hearth.actions.users.auth.passwords import make_credential, match_credential
+from hearth.actions.users.auth.recovery import commit_recovery, renew_backup_codes
 from hearth.actions.users.auth.recovery_keys import generate_recovery_key
-from hearth.actions.users.auth.revocation import Revocation, plan_revocation
-from hearth.actions.users.auth.security_emails import security_email_steps
+from hearth.actions.users.auth.revocation import plan_revocation
 from hearth.actions.users.auth.tokens import require_local_logins
-from hearth.actions.users.email_addresses import (
-    EmailChange,
-    decrypt_address,
-    prepare_removal_notice,
-)
-from hearth.actions.users.users import render_own_user
 from hearth.core.errors import invalid_form
-from hearth.core.notifications.email.models import EmailAddress
+from hearth.core.ids import created_ms
 from hearth.core.operations import operation
-from hearth.core.users.auth.access import Access, Trigger, is_from_signup
+from hearth.core.users.auth.access import Trigger, is_from_signup
 from hearth.core.users.auth.security import SecureAccountForm, SecuredAccountObject
-from hearth.core.users.events import UserUpdate
 from hearth.runtime.scopes import HumanScope
+
+MAX_PASSKEY_IDLE_MS = 2 * tickets.PROOF_TTL_S * 1000
+"""A passkey that has given the proof was used more recently than this."""
 
 
 @operation("POST", "/users/@me/security/secure", commits=True, per_session=True, extension=True)
@@ -45,7 +40,11 @@ async def secure_my_account(scope: HumanScope, body: SecureAccountForm) -> Secur
     # The first session that secures its first day must suspect a thief's copy of itself.
     doubts_itself = is_from_signup(user_id, token.session, runtime.wall_ms())
     plan = await plan_revocation(
-        scope, Trigger.SECURE, keep_method_id=body.keep_method_id, trusts_signup=not doubts_itself
+        scope,
+        Trigger.SECURE,
+        keep_method_id=body.keep_method_id,
+        trusts_signup=not doubts_itself,
+        held_since_ms=created_ms(token.session),
     )
     new_hash = hashlib.sha256(plan.new_token.encode()).digest()
     result = SecuredAccountObject(
@@ -55,15 +54,12 @@ async def secure_my_account(scope: HumanScope, body: SecureAccountForm) -> Secur
     )
     if credential is not None:
         plan.store.append(credential)
-        plan.steps += security_email_steps(scope, user_id, "password")
     elif keeps_passkey:
         result.recovery_key, key = generate_recovery_key(runtime, user_id)
         plan.store.append(key)
-    if await runtime.metadata.second_factor(user_id) and not plan.ends(Access.SECOND_FACTOR):
-        result.backup_codes, codes = generate_backup_codes(runtime, user_id)
-        plan.store += codes
+    result.backup_codes = await renew_backup_codes(plan)
     plan.record(await build_security_event(scope, "secured"))
-    await commit_account_change(plan)
+    await commit_recovery(plan, sets_password=credential is not None)
     return result
 
 
@@ -81,9 +77,11 @@ async def _require_way_in(scope: HumanScope, body: SecureAccountForm) -> bool:
         return False
     if tickets.is_valid_proof(scope, body.password):
         for passkey in await runtime.metadata.passkeys(user_id):
-            is_at_hand = runtime.wall_ms() - (passkey.used_at_ms or 0) < tickets.PROOF_TTL_S * 2000
-            works = is_at_hand and passkey.domain == passkey_domain(runtime)
-            if passkey.id == body.keep_method_id and works:
+            if passkey.id != body.keep_method_id:
+                continue
+            # All other methods end, so keeping a passkey that doesn't work would lock the user out.
+            is_at_hand = runtime.wall_ms() - (passkey.used_at_ms or 0) < MAX_PASSKEY_IDLE_MS
+            if is_at_hand and passkey.domain == passkey_domain(runtime):
                 require_local_logins(runtime)
                 return True
         for identity in await runtime.metadata.identities(user_id):
@@ -91,27 +89,3 @@ async def _require_way_in(scope: HumanScope, body: SecureAccountForm) -> bool:
                 return False
     message = "Confirm with the passkey or provider that you want to keep."
     raise invalid_form((("keep_method_id",), "METHOD_NOT_PROVEN", message))
-
-
-async def commit_account_change(
-    plan: Revocation, restored: EmailAddress | None = None, *, take_back: bool = False
-) -> None:
-    """Commit a plan that may end the second factor or the address, and tell whom it concerns.
-
-    With `take_back`, a removed address can undo that.
-    """
-    scope = plan.scope
-    runtime, user_id = scope.runtime, scope.aggregate.id
-    removed = next((grant for grant in plan.grants if grant.access is Access.EMAIL), None)
-    email = EmailChange(restored) if removed or restored else None
-    mfa = False if plan.ends(Access.SECOND_FACTOR) else None
-    if email is not None or mfa is not None:
-        shown = await render_own_user(runtime, user_id, mfa=mfa, email=email)
-        plan.events.append(UserUpdate(user_id, shown))
-    if removed is not None and removed.name != decrypt_address(runtime, restored):
-        plan.store += await prepare_removal_notice(scope, removed.added_by, take_back=take_back)
-    if restored is not None:
-        plan.store.append(restored)
-    await plan.commit()
-    if removed is not None:
-        runtime.email.wakeup.set()

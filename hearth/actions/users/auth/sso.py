@@ -284,7 +284,7 @@ async def save_identity(scope: SystemUserScope, body: LinkIdentityRequest) -> No
         raise tickets.invalid_ticket_error()
     steps = security_email_steps(scope, body.identity.user_id, "login method")
     name = provider_name(runtime, body.identity.issuer)
-    event = await build_security_event(scope, "identity_added", name)
+    event = await build_security_event(scope, "identity_added", name, target_id=body.identity.id)
     try:
         async with follow_up(scope, *steps) as entries:
             rows = [body.identity, event.row, *entries]

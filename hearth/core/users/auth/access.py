@@ -43,9 +43,11 @@ class Access(Enum):
     BACKUP_CODE = "Two-factor recovery codes"
     EMAIL = "Email address"
     FORMER_EMAIL = "Replaced email addresses"
+    USERNAME = "A changed username"
     BOT_TOKEN = "Bot tokens"  # noqa: S105
     CLIENT_SECRET = "Client secrets"  # noqa: S105
     INTERACTIONS_URL = "Interactions endpoints"
+    APPLICATION_URL = "Redirect and install URLs"
     WEBHOOK = "Webhooks"
     INVITE = "Invites"
     INSTALLED_BOT = "Bots that the user added to communities"
@@ -68,6 +70,10 @@ class Trigger(Enum):
     DELETION = "Delete"
 
 
+RECOVERIES = Trigger.PASSWORD_RESET, Trigger.RECOVERY, Trigger.SECURE
+"""The events that get an intruder out. Each ends whatever was recently planted."""
+
+
 class Effect(Enum):
     """The effect of an event on a kind of access."""
 
@@ -77,7 +83,12 @@ class Effect(Enum):
     """It ends, and the response has its replacement."""
     CHOSEN = "if chosen"
     RECENT = "if recent"
-    """It ends if it was added within `RECENT_DAYS`."""
+    """It ends if it was added within `RECENT_DAYS`, unless at the sign-up."""
+    AFTER_LOGIN = "if after a login"
+    """It ends if it was added after a login within `RECENT_DAYS`.
+
+    A community depends on it, so it stays if no new device can have added it.
+    """
     PLANTED = "if theirs"
     """It ends if a session that is logged out has added it within `RECENT_DAYS`."""
     WITH_SESSION = "with session"
@@ -94,6 +105,7 @@ _LETTERS = {
     "N": Effect.RENEWED,
     "C": Effect.CHOSEN,
     "R": Effect.RECENT,
+    "L": Effect.AFTER_LOGIN,
     "T": Effect.PLANTED,
     "S": Effect.WITH_SESSION,
     "P": Effect.PAUSES,
@@ -127,20 +139,22 @@ _ROWS = {
     Access.CONSOLE_LINK:        ". E E E E E E E E E E",
     Access.EMAILED_RESET_LINK:  ". E E E E E E E . P X",
     Access.OPERATOR_RESET_LINK: ". . . . E E E E . P X",
-    Access.RECOVERY_KEY:        ". T R T E E C E . P X",
+    Access.RECOVERY_KEY:        ". T R T E E R E . P X",
     Access.PASSWORD:            ". . . . E E C E . P X",
-    Access.PASSKEY:             ". . . . . . C E . P X",
-    Access.IDENTITY:            ". . . . . . C E . P X",
-    Access.SECOND_FACTOR:       ". . . E . . C R . P X",
-    Access.BACKUP_CODE:         ". . . E . . C E . P X",
-    Access.EMAIL:               ". . . . . . C R . P X",
-    Access.FORMER_EMAIL:        ". . . . . . C R . P X",
-    Access.BOT_TOKEN:           ". . . . . . . R . P X",
-    Access.CLIENT_SECRET:       ". . . . . . . R P P X",
-    Access.INTERACTIONS_URL:    ". . . . . . . R . P X",
-    Access.WEBHOOK:             ". . . . . . . . . P E",
-    Access.INVITE:              ". . . . . . . . . P C",
-    Access.INSTALLED_BOT:       ". . . . . . . . . . .",
+    Access.PASSKEY:             ". . . . . R R E . P X",
+    Access.IDENTITY:            ". . . . . R R E . P X",
+    Access.SECOND_FACTOR:       ". . . E . R R R . P X",
+    Access.BACKUP_CODE:         ". . . E . R R E . P X",
+    Access.EMAIL:               ". . . . . R R R . P X",
+    Access.FORMER_EMAIL:        ". . . . . R R R . P X",
+    Access.USERNAME:            ". . . . . R R R . . X",
+    Access.BOT_TOKEN:           ". . . . . R R R . P X",
+    Access.CLIENT_SECRET:       ". . . . . R R R P P X",
+    Access.INTERACTIONS_URL:    ". . . . . R R R . P X",
+    Access.APPLICATION_URL:     ". . . . . R R R . . X",
+    Access.WEBHOOK:             ". . . . . L L L . P E",
+    Access.INVITE:              ". . . . . L L L . P E",
+    Access.INSTALLED_BOT:       ". . . . . L L L . . .",
     Access.SIGNED_URL:          ". . . . . . . . . . .",
 }
 # fmt: on

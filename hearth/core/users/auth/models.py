@@ -221,7 +221,8 @@ class ResetLinkForm(Struct, gc=False):
 class ResetLinkStatusObject(Struct, gc=False):
     """The account whose password a reset link can set. `username` is null if it no longer works.
 
-    A link that `restores_email` was sent to a replaced address, and also secures the account.
+    The name is the one that the account has after the reset. A link that `restores_email` was sent
+    to a replaced address, and also secures the account.
     """
 
     username: str | None
@@ -239,19 +240,6 @@ class ResetPasswordForm(Struct, kw_only=True):
     token: Annotated[str, Meta(min_length=1, max_length=128)]
     password: Password
     code: MfaCode | UnsetType | None = UNSET
-
-
-class ResetObject(Struct, gc=False, kw_only=True):
-    """The first token after a reset. If a second factor is needed, the response asks for a code."""
-
-    token: str | UnsetType = UNSET
-    user_id: str | UnsetType = UNSET
-    mfa: bool | UnsetType = UNSET
-    totp: bool | UnsetType = UNSET
-    backup: bool | UnsetType = UNSET
-    sms: bool | UnsetType = UNSET
-    webauthn: UnsetType | None = UNSET
-    ticket: str | UnsetType = UNSET
 
 
 class NewPassword(Struct, kw_only=True):

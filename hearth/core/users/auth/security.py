@@ -23,6 +23,7 @@ SecurityEventType = Literal[
     "password_changed",
     "password_reset",
     "secured",
+    "access_ended",
     "passkey_added",
     "passkey_removed",
     "identity_added",
@@ -30,6 +31,8 @@ SecurityEventType = Literal[
     "email_changed",
     "email_removed",
     "email_restored",
+    "username_changed",
+    "username_restored",
     "second_factor_enabled",
     "second_factor_disabled",
     "backup_codes_created",
@@ -38,6 +41,7 @@ SecurityEventType = Literal[
     "bot_token_reset",
     "app_secret_reset",
     "app_changed",
+    "app_url_added",
     "bot_added",
     "operator_action",
 ]
@@ -58,6 +62,8 @@ ItemType = Literal[
     "invite",
     "friend",
     "operator",
+    "username",
+    "application_url",
 ]
 
 ItemId = Annotated[str, Meta(max_length=64)]
@@ -67,7 +73,8 @@ ItemId = Annotated[str, Meta(max_length=64)]
 class SecurityEvent(Struct, frozen=True, gc=False, kw_only=True):
     """A login, or a change to the ways into an account. Its ID holds its time.
 
-    `target_id` is the application that it concerns. An `alert` is announced on other devices.
+    `target_id` is the application or login method that it concerns. An `alert` is announced on
+    other devices. `skeleton` reserves the username in `detail`, which a recovery may restore.
     """
 
     id: int
@@ -79,6 +86,7 @@ class SecurityEvent(Struct, frozen=True, gc=False, kw_only=True):
     os: str | None = None
     platform: str | None = None
     alert: bool = False
+    skeleton: str | None = None
 
 
 @wire_name("FormerAddress")
@@ -101,7 +109,8 @@ class FormerAddress(Struct, frozen=True, gc=False, kw_only=True):
 class SecurityEventObject(Struct, gc=False, kw_only=True):
     """An entry of the security history.
 
-    `detail` is a login's method, an operator's action, or the name of what has changed. `current`
+    `detail` is a login's method, an operator's action, the item types that a recovery has ended
+    (separated by spaces), or the name of what has changed. `current`
     says that the caller's token, or a copy of it, made the change.
     """
 
@@ -148,7 +157,8 @@ class ReviewItem(Struct, gc=False, kw_only=True):
 
     `place` names a community. Removing an `application` deletes it. Removing a `bot`, which is
     older, revokes its token and its secret. An `integration` is a bot added to a community,
-    and a `role` one with moderator permissions that was given to a member.
+    and a `role` one with moderator permissions that was given to a member. A `username` is the
+    one that a recovery has restored.
     """
 
     type: ItemType
@@ -172,6 +182,24 @@ class ReviewRemoval(Struct, kw_only=True):
     type: ItemType
     id: ItemId
     password: CurrentPassword
+
+
+class ResetObject(Struct, gc=False, kw_only=True):
+    """The first token after a reset. If a second factor is needed, the response asks for a code.
+
+    `ended` is what the reset has removed. `backup_codes` replace ended ones, and are shown once.
+    """
+
+    token: str | UnsetType = UNSET
+    user_id: str | UnsetType = UNSET
+    mfa: bool | UnsetType = UNSET
+    totp: bool | UnsetType = UNSET
+    backup: bool | UnsetType = UNSET
+    sms: bool | UnsetType = UNSET
+    webauthn: UnsetType | None = UNSET
+    ticket: str | UnsetType = UNSET
+    ended: list[ReviewItem] | UnsetType = UNSET
+    backup_codes: list[BackupCodeObject] | UnsetType = UNSET
 
 
 class SecureAccountForm(Struct, kw_only=True):

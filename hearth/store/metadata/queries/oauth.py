@@ -28,6 +28,18 @@ class OAuthQueries(BaseQueries):
         """Return all authorizations of a user, by application ID."""
         return await self._few(AUTHORIZATIONS, "WHERE user_id = ? ORDER BY application_id", user_id)
 
+    async def list_authorizations_via(
+        self, application_id: int, redirect_uri: str, since_ms: int, limit: int
+    ) -> list[Authorization]:
+        """Return the authorizations whose codes may have gone to a URL that was added then."""
+        # Expired codes are pruned, so every newer authorization counts too.
+        clause = (
+            "WHERE application_id = ? AND (created_at_ms >= ? OR user_id IN"
+            " (SELECT user_id FROM authorization_codes WHERE redirect_uri = ?)) LIMIT ?"
+        )
+        values = application_id, since_ms, redirect_uri, limit
+        return await self._many(AUTHORIZATIONS, clause, *values)
+
     async def get_authorization_code(self, hash: bytes) -> AuthorizationCode | None:
         """Return the code with this SHA-256, even if it is used or has expired."""
         return await self._one(AUTHORIZATION_CODES, "hash = ?", hash)

@@ -29,6 +29,27 @@ class SecurityQueries(BaseQueries):
         clause = f"WHERE id IN ({newest}) ORDER BY id"
         return await self._many(SECURITY_EVENTS, clause, user_id, after, *types)
 
+    async def username_changes(self, user_id: int, after: int) -> list[SecurityEvent]:
+        """Return a user's changed and restored usernames with higher IDs, newest first."""
+        clause = (
+            "WHERE user_id = ? AND id > ? AND type IN ('username_changed', 'username_restored')"
+            " ORDER BY id DESC"
+        )
+        return await self._many(SECURITY_EVENTS, clause, user_id, after)
+
+    async def last_username_change(self, skeleton: str, after: int) -> SecurityEvent | None:
+        """Return the newest event with a higher ID in which somebody gave up such a username."""
+        clause = "WHERE skeleton = ? AND id > ? ORDER BY id DESC LIMIT 1"
+        return next(iter(await self._few(SECURITY_EVENTS, clause, skeleton, after)), None)
+
+    async def last_url_addition(self, user_id: int, bot_id: int, url: str) -> SecurityEvent | None:
+        """Return the newest event in which a URL was added to a user's application."""
+        clause = (
+            "WHERE user_id = ? AND type = 'app_url_added' AND target_id = ? AND detail = ?"
+            " ORDER BY id DESC LIMIT 1"
+        )
+        return next(iter(await self._many(SECURITY_EVENTS, clause, user_id, bot_id, url)), None)
+
     async def old_security_events(self, before: int, limit: int) -> list[SecurityEvent]:
         """Return the oldest events of all users, if their IDs are lower."""
         return await self._many(SECURITY_EVENTS, "WHERE id < ? ORDER BY id LIMIT ?", before, limit)

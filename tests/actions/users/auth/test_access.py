@@ -2,10 +2,11 @@
 
 import pytest
 
+from hearth.actions.operator.account_recovery import LoginRemovalForm
 from hearth.actions.users.auth.one_time_links import create_one_time_link
 from hearth.actions.users.auth.tokens import session_id_hash
 from hearth.core.operations import OPERATIONS
-from hearth.core.users.auth.access import EFFECTS, RECENT_DAYS, Access, Effect, Trigger
+from hearth.core.users.auth.access import EFFECTS, RECENT_DAYS, RECOVERIES, Access, Effect, Trigger
 from hearth.runtime.scopes import PublicScope
 from hearth.store.metadata.schema import TABLES
 from tests.support.actions.console import run_admin
@@ -40,8 +41,7 @@ async def fire(account, trigger, own, other):
             code = (await create_one_time_link(app.leader, "reset", account.id)).partition("=")[2]
             await call(None, "reset_password", {"token": code, "password": NEW_PASSWORD})
         case Trigger.RECOVERY:
-            for names in ("passkeys", "identities"), ("second_factor", "password"):
-                await run_admin(app, "recover_user", user="dan", remove=dict.fromkeys(names, True))
+            await run_admin(app, "recover_user", user="dan", remove={"password": True})
         case Trigger.SECURE:
             body = PROOF | {"new_password": NEW_PASSWORD}
             return (await call(own, "secure_my_account", body))["token"]
@@ -81,11 +81,14 @@ async def test_each_event_ends_what_the_table_says(
     stays = {
         Effect.STAYS: True,
         Effect.RECENT: is_old,
+        Effect.AFTER_LOGIN: is_old,
         Effect.PLANTED: is_old or planter_stays or (token == own and is_renewed),
         Effect.WITH_SESSION: planter_stays,
     }
     expected = {access for access in account.probes if stays.get(effects[access])}
     expected |= {Access.OWN_SESSION} if own_stays else set()
+    if trigger is Trigger.RECOVERY:
+        expected -= LoginRemovalForm(password=True).chosen()
     if token == own and is_renewed and trigger is not Trigger.SECURE:
         expected.add(Access.SCHEDULED_MESSAGE)  # The page shows them, and carries on.
     assert await account.working() == expected
@@ -94,6 +97,14 @@ async def test_each_event_ends_what_the_table_says(
     if paused := {access for access in effects if effects[access] is Effect.PAUSES}:
         await run_admin(app, "restore_user", user="dan")
         assert await account.working() == expected | paused
+
+
+def test_every_recovery_ends_whatever_can_be_planted():
+    exceptions = {Access.SIGNED_URL}  # Those are the same for the owner and an intruder.
+    for trigger in RECOVERIES:
+        assert {
+            access for access in Access if EFFECTS[access][trigger] is Effect.STAYS
+        } == exceptions
 
 
 ROUTES = {

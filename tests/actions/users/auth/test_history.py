@@ -62,6 +62,7 @@ async def test_every_new_way_in_is_an_alert(app, box, club, monkeypatch):
     events = [row for row in await history(app, token) if int(row["id"]) > int(before)]
     assert [row["type"] for row in events if not row["alert"]] == ["bot_added"]
     assert [(row["type"], row["detail"]) for row in reversed(events) if row["alert"]] == [
+        ("backup_codes_created", None),
         ("passkey_added", "Phone"),
         ("identity_added", "club"),
         ("recovery_key_created", None),
@@ -69,6 +70,9 @@ async def test_every_new_way_in_is_an_alert(app, box, club, monkeypatch):
         ("bot_token_reset", "helper"),
         ("app_secret_reset", "helper"),
         ("app_changed", "helper"),
+        ("app_url_added", "https://bot.example/back"),
+        ("app_url_added", "https://bot.example/add"),
+        ("username_changed", "daniel"),
         ("app_authorized", "Robot"),
         ("backup_codes_created", None),
         ("operator_action", "reset_link"),

@@ -4,10 +4,10 @@ import asyncio
 from unittest.mock import AsyncMock
 
 import pytest
+from msgspec.structs import replace
 
 from hearth.actions.bots import applications
 from hearth.actions.users.auth.history import prune_security_history
-from hearth.actions.users.auth.one_time_links import create_one_time_link
 from hearth.actions.users.auth.tokens import session_id_hash
 from hearth.actions.users.email_queue import send_due_emails
 from hearth.core.errors import INVALID_LINK, INVALID_MFA_CODE, SSO_REQUIRED, UNAUTHORIZED, ApiError
@@ -112,6 +112,31 @@ async def test_a_request_without_a_working_way_in_changes_nothing(app):
         (proof | {"keep_method_id": strangers}, "METHOD_NOT_PROVEN"),
     ):
         assert await field_error(app, token, "secure_my_account", body) == code
+
+
+async def test_a_passkey_of_another_domain_is_no_way_back_in(app):
+    token = await register(app, "dan")
+    device, id = await add_passkey(app, token)
+    proof = await prove_with_passkey(app, token, device)
+    [passkey] = await app.leader.metadata.passkeys(await user_id(app))
+    await app.leader.write([replace(passkey, domain="old.test")])
+    app.take_events()
+    body = {"password": proof["proof"], "keep_method_id": id}
+    assert await field_error(app, token, "secure_my_account", body) == "METHOD_NOT_PROVEN"
+
+
+async def test_only_a_link_to_a_configured_provider_is_a_way_back_in(app, club):
+    club.configure()
+    token = await club.log_in()
+    proof = await club.confirm(token, "proof")
+    body = {"password": proof["proof"], "keep_method_id": "1"}
+    app.take_events()
+    assert await field_error(app, token, "secure_my_account", body) == "METHOD_NOT_PROVEN"
+    [identity] = await app.leader.metadata.identities(await user_id(app))
+    await app.leader.write([], [identity])
+    await app.leader.write([replace(identity, issuer="https://gone.test")])
+    body["keep_method_id"] = proof["method_id"]
+    assert await field_error(app, token, "secure_my_account", body) == "METHOD_NOT_PROVEN"
 
 
 async def test_the_proven_passkey_and_a_new_recovery_key_replace_the_password(app):
@@ -239,10 +264,6 @@ async def test_the_review_lists_recent_creations_and_removes_each(app):
     invite = await call_with_token(app, intruder, "create_channel_invite", channel_id=TEXT)
     await call_with_token(app, intruder, "create_relationship", user_id=ANN)
 
-    secured = await call_with_token(app, token, "secure_my_account", SECURE)
-    token = secured["token"]
-    assert [(item["type"], item["name"]) for item in secured["ended"]] == [("bot", "spy")]
-    assert (await is_valid(app, old_bot), await is_valid(app, new_bot)) == (True, False)
     items = await review(app, token)
     assert [(item["type"], item["name"], item["place"], item["recent"]) for item in items] == [
         ("bot", "faithful", None, False),
@@ -258,9 +279,9 @@ async def test_the_review_lists_recent_creations_and_removes_each(app):
         await remove(app, eve, item)
     assert await review(app, token) == items
     for item in items * 2:
-        await remove(app, token, item, secured["proof"])
+        await remove(app, token, item)
     assert await review(app, token) == []
-    assert not await is_valid(app, old_bot)
+    assert (await is_valid(app, old_bot), await is_valid(app, new_bot)) == (False, False)
     assert await app.leader.metadata.get_application(new_id) is None
     assert MODS not in (await app.snapshot()).members[BOB].roles
     assert APP not in (await app.snapshot()).members
@@ -268,19 +289,17 @@ async def test_the_review_lists_recent_creations_and_removes_each(app):
     assert [row.name for row in await app.leader.metadata.list_webhooks_by_user(dan)] == ["Old"]
 
 
-async def test_after_a_reset_the_review_removes_the_planted_ways_in(app, box):
+async def test_the_review_removes_the_planted_ways_in(app, box):
     await register(app, "dan")
     intruder = await second_session(app)
     device, _ = await add_passkey(app, intruder)
     await confirm_address(app, box, intruder, EVIL)
-    await enable_totp(app, intruder)
-    link = await create_one_time_link(app.leader, "reset", await user_id(app))
-    token = (await reset(app, link.partition("=")[2]))["token"]
+    token = (await enable_totp(app, intruder))["token"]
     assert (await app.entry.tokens.authenticate(token)).mfa
     items = await review(app, token)
     assert [item["type"] for item in items] == ["passkey", "email", "second_factor"]
     for item in items:
-        await remove(app, token, item, NEW_PASSWORD)
+        await remove(app, token, item)
     assert await review(app, token) == []
     assert not (await app.entry.tokens.authenticate(token)).mfa
     assert not await succeeds(log_in_with(app, device))
@@ -441,6 +460,9 @@ async def test_an_address_that_an_intruder_has_added_gets_no_way_back(app, box, 
         await confirm_address(app, box, token, ADDRESS)
     elif way == "secure":
         await call_with_token(app, await second_session(app), "secure_my_account", SECURE)
+        await app.run_job(send_due_emails)
+        assert "#reset=" not in link_in(await box.next("was secured"))
+        return
     else:
         await remove(app, token, (await review(app, token))[0])
     assert await take_back_code(app, box) == ""

@@ -62,4 +62,5 @@ async def test_an_operator_secures_an_account_from_the_command_line(server):
     assert user("review", "eve", "--remove", "bot", bot).returncode == 1
     assert user("review", "eve", "--remove", "application", bot).stdout == "There are none.\n"
     history = user("history", "eve").stdout.splitlines()
+    history = [line for line in history if "access_ended" not in line]
     assert [line.split()[3] for line in history] == ["recover", "secure", "signup"]

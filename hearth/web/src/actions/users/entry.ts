@@ -1,8 +1,9 @@
 // Registration and password reset. Both use up a link, so a retry after a lost response logs in instead.
 import { request } from "../../api/client.ts";
 import { Refusal } from "../../core/api/refusal.ts";
-import type { PasskeyAccountObject, PasskeyAnswer, ResetLinkStatusObject, WaysInObject } from "../../core/api/schema.ts";
+import type { PasskeyAccountObject, PasskeyAnswer, ResetLinkStatusObject, ResetObject, WaysInObject } from "../../core/api/schema.ts";
 import { signIn } from "../../i18n/signIn.ts";
+import { setSecured } from "../../store/users/secured.ts";
 import { confirmAttempt, sendOnce, unconfirmed } from "../shell/once.ts";
 import { discardIfObsolete, isDefiniteRefusal } from "./passkeySignals.ts";
 import { enter, type LoggedIn, type Ticket } from "./session.ts";
@@ -80,7 +81,12 @@ export function checkResetLink(token: string): Promise<ResetLinkStatusObject> {
 
 /** Set a new password, and log in. If a two-factor code is needed first, the returned ticket is the link's `token`. */
 export async function resetPassword(token: string, username: string, password: string, code: string): Promise<Ticket | null> {
-  const send = () => request<LoggedIn>("POST", "/auth/reset", { body: { token, password, ...(code && { code }) } });
+  const send = async (): Promise<LoggedIn> => {
+    const reply = await request<ResetObject>("POST", "/auth/reset", { body: { token, password, ...(code && { code }) } });
+    const { ended = [], backup_codes } = reply;
+    if (reply.token && (ended.length || backup_codes)) setSecured({ token: reply.token, ended, backup_codes });
+    return reply;
+  };
   const recover = async () => (username && !(await checkResetLink(token)).username ? tryLogin(username, password) : undefined);
   return enter(await sendOnce(username, send, recover));
 }

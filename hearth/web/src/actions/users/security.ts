@@ -4,6 +4,7 @@ import type { ReviewItem, ReviewObject, SecuredAccountObject } from "../../core/
 import { createdMs } from "../../core/api/snowflake.ts";
 import type { OwnUser } from "../../core/api/types.ts";
 import { serverNow } from "../../core/time/serverClock.ts";
+import { secured } from "../../store/users/secured.ts";
 import { dismissAlertsThrough, unseenAlertId } from "../../store/users/securityAlerts.ts";
 import { proofIs, proofMethodId } from "../../store/users/waysIn.ts";
 import { syncPasskeys } from "./passkeySignals.ts";
@@ -19,13 +20,13 @@ const FIRST_EVENTS = ["operator_action", "password_reset"];
 export async function secureAccount(password: string, newPassword: string): Promise<SecuredAccountObject> {
   const alertId = unseenAlertId();
   const body = { password, new_password: newPassword || undefined, keep_method_id: proofMethodId() };
-  const secured = await rotateToken((options) =>
+  const result = await rotateToken((options) =>
     request<SecuredAccountObject>("POST", "/users/@me/security/secure", { ...options, body }),
   );
-  proofIs(secured.proof, PROOF_LIFETIME_S);
+  proofIs(result.proof, PROOF_LIFETIME_S);
   if (alertId) dismissAlertsThrough(alertId);
   void syncPasskeys();
-  return secured;
+  return result;
 }
 
 export async function listAccess(): Promise<ReviewItem[]> {
@@ -47,7 +48,7 @@ async function isFirstUse(): Promise<boolean> {
 /** Return whether a password reset should lead to the review. The new password then confirms removals, like a proof. */
 export async function prepareReview(newPassword: string): Promise<boolean> {
   try {
-    if (!(await listAccess()).length || (await isFirstUse())) return false;
+    if (!secured() && (!(await listAccess()).length || (await isFirstUse()))) return false;
   } catch {
     // The review can load its list again, and a skipped one might leave an intruder in.
   }

@@ -4,6 +4,7 @@ import { abortChanges, type Options, replaceToken, request, useToken, whenAnswer
 import { type Link, setLink } from "../../api/interruption.ts";
 import { revoke } from "../../api/revocation.ts";
 import { onLink } from "../../core/api/link.ts";
+import { Refusal } from "../../core/api/refusal.ts";
 import { resyncClock, sampleClock } from "../../core/time/serverClock.ts";
 import { Connection } from "../../gateway/socket.ts";
 import type { AuthSession, OwnUser } from "../../core/api/types.ts";
@@ -147,12 +148,15 @@ function start(token: string): void {
   resetMarks(connection);
 }
 
+/** The token of a request that may have replaced it, and whose response never arrived. */
+let maybeReplaced: string | null | undefined;
+
 /** End the session because the server no longer accepts the token, unless a tab of this browser has replaced it. */
 export async function lost(): Promise<void> {
   const refused = store.token();
   await rotationsSettled();
   followRotation();
-  if (refused && store.token() === refused) end(gateway.loggedOut);
+  if (refused && store.token() === refused) end(refused === maybeReplaced ? gateway.changeUnanswered : gateway.loggedOut);
 }
 
 /** Continue the session with a new token. The page keeps its state, and a call rejoins as after any reconnect. */
@@ -172,7 +176,11 @@ watchOtherTabs(() => store.TOKEN, followRotation);
 /** Send a request whose response may replace the token. The server can refuse the old token before that response arrives. */
 export function rotateToken<T extends { token?: string }>(send: (options: Options) => Promise<T>): Promise<T> {
   return duringRotation(async () => {
-    const reply = await send({ rotatesToken: true });
+    const reply = await send({ rotatesToken: true }).catch((error: unknown) => {
+      // A 401 may answer the automatic retry of a request that has succeeded.
+      if (error instanceof Refusal && (error.passing || error.status === 401)) maybeReplaced = store.token();
+      throw error;
+    });
     const old = store.token();
     if (reply.token && old) {
       noteReplaced(old);

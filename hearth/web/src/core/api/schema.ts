@@ -878,7 +878,7 @@ export type ResetLinkForm = { token: string };
 
 export type ResetLinkStatusObject = { username: string | null; restores_email?: boolean };
 
-export type ResetObject = { token?: string; user_id?: string; mfa?: boolean; totp?: boolean; backup?: boolean; sms?: boolean; webauthn?: null; ticket?: string };
+export type ResetObject = { token?: string; user_id?: string; mfa?: boolean; totp?: boolean; backup?: boolean; sms?: boolean; webauthn?: null; ticket?: string; ended?: Array<ReviewItem>; backup_codes?: Array<BackupCodeObject> };
 
 export type ResourceObject = { type: number; message: MessageObject };
 
@@ -888,11 +888,11 @@ export type RetentionPreview = { messages: number; files: number; file_bytes: nu
 
 export type RetentionRuleObject = { message_days: number | null; file_days: number | null; audit_log_days: number | null; keep_pins: boolean; include_dms: boolean; exempt: boolean; level: "server" | "guild" | "channel"; starts_at: string | null };
 
-export type ReviewItem = { type: "passkey" | "identity" | "email" | "former_email" | "second_factor" | "recovery_key" | "authorization" | "application" | "bot" | "integration" | "role" | "webhook" | "invite" | "friend" | "operator"; id: string; name: string; place: string | null; created_at: string | null; recent: boolean; removable: boolean };
+export type ReviewItem = { type: "passkey" | "identity" | "email" | "former_email" | "second_factor" | "recovery_key" | "authorization" | "application" | "bot" | "integration" | "role" | "webhook" | "invite" | "friend" | "operator" | "username" | "application_url"; id: string; name: string; place: string | null; created_at: string | null; recent: boolean; removable: boolean };
 
 export type ReviewObject = { items: Array<ReviewItem> };
 
-export type ReviewRemoval = { type: "passkey" | "identity" | "email" | "former_email" | "second_factor" | "recovery_key" | "authorization" | "application" | "bot" | "integration" | "role" | "webhook" | "invite" | "friend" | "operator"; id: string; password: string };
+export type ReviewRemoval = { type: "passkey" | "identity" | "email" | "former_email" | "second_factor" | "recovery_key" | "authorization" | "application" | "bot" | "integration" | "role" | "webhook" | "invite" | "friend" | "operator" | "username" | "application_url"; id: string; password: string };
 
 export type RevokeForm = { client_id?: string; client_secret?: string; token?: string };
 

@@ -9,12 +9,15 @@ export function eventTitle({ type, detail }: Pick<SecurityEventObject, "type" | 
   const event = lookUp(securityEvents.types, type) ?? securityEvents.unknown;
   if (type === "login") return lookUp(securityEvents.logins, detail) ?? event;
   if (type === "operator_action") return lookUp(securityEvents.operatorActions, detail) ?? event;
+  if (type === "access_ended" && detail) return securityEvents.named({ event, name: detail.split(" ").map(kindName).join(", ") });
   return detail ? securityEvents.named({ event, name: detail }) : event;
 }
 
 const ITEM_KINDS: Record<ReviewItem["type"], string> = secureAccount.types;
 
-export const itemKind = (item: ReviewItem): string => lookUp(ITEM_KINDS, item.type) ?? secureAccount.unknown;
+const kindName = (type: string): string => lookUp(ITEM_KINDS, type) ?? secureAccount.unknown;
+
+export const itemKind = (item: ReviewItem): string => kindName(item.type);
 
 export const itemName = (item: ReviewItem): string => item.name || itemKind(item);
 

@@ -2,7 +2,7 @@
 import { createSignal, For, type JSX, onCleanup, onMount, Show } from "solid-js";
 import { listAccess, removeAccess } from "../../../actions/users/security.ts";
 import { Refusal } from "../../../core/api/refusal.ts";
-import type { ReviewItem, SecuredAccountObject } from "../../../core/api/schema.ts";
+import type { ReviewItem } from "../../../core/api/schema.ts";
 import { stamp } from "../../../core/time/time.ts";
 import { secureAccount } from "../../../i18n/secureAccount.ts";
 import { settings } from "../../../i18n/settings.ts";
@@ -15,7 +15,7 @@ import { RecoveryKey } from "../../../parts/users/RecoveryKey.tsx";
 import { beginSecuring } from "../../../parts/users/securing.ts";
 import { itemKind, itemName, itemNote } from "../../../parts/users/securityWords.ts";
 import { today } from "../../../store/time/clock.ts";
-import { secured, setSecured } from "../../../store/users/secured.ts";
+import { type Recovery, secured, setSecured } from "../../../store/users/secured.ts";
 import { dropProof, proof } from "../../../store/users/waysIn.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { LoadError } from "../../../ui/loading/LoadError.tsx";
@@ -30,6 +30,9 @@ const text = secureAccount.review;
 
 const keyOf = (item: ReviewItem) => `${item.type} ${item.id}`;
 
+/** A username comes back instead, so it isn't in the list of what to set up again. */
+const removed = () => secured()?.ended.filter((item) => item.type !== "username") ?? [];
+
 export function Review(): JSX.Element {
   registerParentPage(() => ({ name: settings.tabs.security, open: () => navigateUp("/settings/security") }));
   onCleanup(() => setSecured());
@@ -40,12 +43,12 @@ export function Review(): JSX.Element {
       <h1>{text.title}</h1>
       <Show when={secured()}>{(result) => <Secrets of={result()} />}</Show>
       <Items />
-      <Show when={secured()?.ended.length}>
+      <Show when={removed().length}>
         <section class={layout.part}>
           <h2>{text.ended}</h2>
           <p class="soft">{text.endedIntro}</p>
           <ul class={`${rows.rows} ${layout.ways}`} aria-label={text.ended}>
-            <For each={secured()?.ended}>
+            <For each={removed()}>
               {(item) => (
                 <li>
                   <Description item={item} />
@@ -69,10 +72,13 @@ export function Review(): JSX.Element {
   );
 }
 
-function Secrets(props: { of: SecuredAccountObject }): JSX.Element {
+function Secrets(props: { of: Recovery }): JSX.Element {
   return (
     <section class={layout.part}>
       <p role="status">{text.secured}</p>
+      <Show when={props.of.ended.find((item) => item.type === "username")}>
+        {(item) => <p>{text.restoredName({ name: item().name })}</p>}
+      </Show>
       <Show when={props.of.recovery_key}>
         {(key) => (
           <>

@@ -83,6 +83,7 @@ function SecureDialog(): JSX.Element {
         <li>{words.methods}</li>
         <li>{words.passkeys}</li>
         <li>{words.recent}</li>
+        <li>{words.recentLinks}</li>
       </ul>
       <p class="soft">{words.next}</p>
       {/* Password managers need the username beside the password. */}
