@@ -1,4 +1,4 @@
-"""`hearth backups`: manages encrypted backups and their key pair."""
+"""`hearth backups`: manages local and encrypted backups, and the key pair."""
 
 import os
 import shlex
@@ -16,9 +16,11 @@ from hearth.commands.admin.stored_settings import load_stored_settings
 from hearth.commands.config import report_errors, require_data
 from hearth.commands.file_ownership import preserve_ownership
 from hearth.commands.formatting import format_size, pluralize
+from hearth.commands.local_backups import restore_local
 from hearth.commands.restore_options import find_newer_data, newer_option, revive_option
 from hearth.config import Config, ConfigError
 from hearth.config.load import parse_option
+from hearth.core.backups.local import OFFSITE_ALERT, is_local
 from hearth.core.backups.manifest import BackupCounts
 from hearth.core.backups.retention import BackupRecord
 from hearth.core.backups.schedule import BackupReport
@@ -35,6 +37,11 @@ _destination_option = click.option(
     "--place", metavar="PLACE", help="Backup destination. Default: backups.place."
 )
 _KEY_HELP = "File with the private key, or - for standard input."
+_NO_DESTINATION = (
+    "No backup destination is set. Pass one with --place, or the server's config file with"
+    " --config."
+)
+_NO_BACKUPS = f"There is no local backup yet; `hearth backups run` makes one. {_NO_DESTINATION}"
 
 
 @click.group()
@@ -43,7 +50,7 @@ _KEY_HELP = "File with the private key, or - for standard input."
 @click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
 @click.pass_context
 def backups(context: click.Context, config: Path | None, data: str | None, as_json: bool) -> None:
-    """Make, list, test and restore encrypted backups."""
+    """Make, list, test and restore backups."""
     context.obj = AdminClient(config, data, as_json)
 
 
@@ -90,23 +97,52 @@ def key(operator: AdminClient, file: Path) -> None:
 )
 @setup_command
 def run(operator: AdminClient, take_over: bool) -> None:
-    """Make a backup now, and prune old ones. The server can keep running."""
+    """Make a backup now, and prune old ones. The server can keep running.
+
+    Without a destination, this makes a local backup.
+    """
     _run_backup(operator, test=False, take_over=take_over)
+
+
+@backups.command()
+@setup_command
+def external(operator: AdminClient) -> None:
+    """Confirm that other tools back up this server, which ends the alert about its disk."""
+    require_data(operator.config)
+    operator.call("change_server_settings", {"values": {"backups.external": True}})
+    operator.call("delete_alert", {"key": OFFSITE_ALERT})
+    operator.show(
+        {"external": True},
+        "Hearth no longer asks for a backup destination. To undo this, run:"
+        " hearth admin settings reset backups.external",
+    )
 
 
 @backups.command("list")
 @_destination_option
 @setup_command
 def list_backups(operator: AdminClient, place: str | None) -> None:
-    """List the backups at the destination, oldest first. No key is needed."""
-    config = load_backup_config(operator, place)
-    with report_errors(config), scratch_directory() as work:
-        contents = with_repository(config, work, lambda repository: repository.list_backups())
-    unreadable = contents.unreadable()
+    """List the local backups and those at the destination, oldest first. No key is needed."""
+    from hearth.store.backups.local import list_local_backups
+
+    with report_errors(operator.config):
+        local = [] if place is not None else list_local_backups(operator.config.server.data)
+    records: list[BackupRecord] = []
+    unreadable: list[str] = []
+    if not local or load_stored_settings(operator.config).backups.place is not None:
+        config = load_backup_config(operator, place, missing=_NO_BACKUPS)
+        with report_errors(config), scratch_directory() as work:
+            contents = with_repository(config, work, lambda repository: repository.list_backups())
+        records = contents.records
+        unreadable = contents.unreadable()
     operator.show_list(
-        {"backups": msgspec.to_builtins(contents.records), "unreadable": unreadable},
+        {
+            "backups": msgspec.to_builtins(records),
+            "unreadable": unreadable,
+            "local": msgspec.to_builtins(local),
+        },
         [
-            *map(_format_record, contents.records),
+            *map(_format_record, [*local, *records]),
             *(f"{backup_name}  record unreadable" for backup_name in unreadable),
         ],
     )
@@ -141,6 +177,7 @@ def test(
         _run_backup(operator, test=True, take_over=False)
         return
     from hearth.server.backups.verify import VerificationResult, verify_backup
+    from hearth.store.backups.sources import EncryptedBackup
 
     config = load_backup_config(operator, place)
     with report_errors(config), scratch_directory(scratch) as work:
@@ -148,11 +185,8 @@ def test(
 
         async def verify(repository: "BackupRepository") -> tuple[str, VerificationResult]:
             chosen = await select_backup(repository, name, keys)
-            folder = work / "scratch"
-            result = await verify_backup(
-                repository, chosen, folder, config.storage, keys, lambda _: keys
-            )
-            return chosen, result
+            backup = EncryptedBackup(repository, chosen, keys, lambda _: keys)
+            return chosen, await verify_backup(backup, work / "scratch", config.storage)
 
         chosen, result = with_repository(config, work, verify, retry=True)
     if result.known_damage and not result.faults:
@@ -168,8 +202,15 @@ def test(
 
 @backups.command()
 @click.argument("name", required=False)
-@click.option("--key", type=click.File("rb"), metavar="FILE", required=True, help=_KEY_HELP)
-@_destination_option
+@click.option("--key", type=click.File("rb"), metavar="FILE", help=_KEY_HELP)
+@click.option(
+    "--place",
+    metavar="PLACE",
+    help=(
+        "Backup destination. Default: backups.place. Without --key, the old data directory."
+        " Default: that of --newer."
+    ),
+)
 @click.option("--without-damaged", is_flag=True, help="Restore despite damage, and list it.")
 @newer_option
 @revive_option
@@ -177,13 +218,27 @@ def test(
 def restore(
     operator: AdminClient,
     name: str | None,
-    key: BinaryIO,
+    key: BinaryIO | None,
     place: str | None,
     without_damaged: bool,
     newer: Path | None,
     revive_accounts: bool,
 ) -> None:
-    """Restore the backup NAME, or the newest one, into an empty data directory."""
+    """Restore the backup NAME, or the newest one, into an empty data directory.
+
+    Without --key, this restores a local backup of the old data directory.
+    """
+    if key is None:
+        source = newer if place is None else Path(place)
+        restore_local(
+            operator,
+            name,
+            source,
+            without_damaged=without_damaged,
+            newer=newer,
+            revive=revive_accounts,
+        )
+        return
     config = load_backup_config(operator, place)
     data = config.server.data
     with report_errors(config):
@@ -311,8 +366,10 @@ def with_repository(
         logging.disable(logging.NOTSET)
 
 
-def load_backup_config(operator: AdminClient, place: str | None) -> Config:
-    """Return the configuration with `--place` applied. Exit if no destination is set."""
+def load_backup_config(
+    operator: AdminClient, place: str | None, *, missing: str = _NO_DESTINATION
+) -> Config:
+    """Return the configuration with `--place` applied. Without a destination, exit as `missing`."""
     config = load_stored_settings(operator.config)
     if place is not None:
         place = place if "://" in place else os.path.abspath(os.path.expanduser(place))
@@ -323,10 +380,7 @@ def load_backup_config(operator: AdminClient, place: str | None) -> Config:
         chosen = msgspec.structs.replace(config.backups, place=place)
         return msgspec.structs.replace(config, backups=chosen)
     if config.backups.place is None:
-        raise click.ClickException(
-            "No backup destination is set. Pass one with --place, or the server's config file"
-            " with --config."
-        )
+        raise click.ClickException(missing)
     return config
 
 
@@ -374,15 +428,19 @@ def _run_backup(operator: AdminClient, *, test: bool, take_over: bool) -> None:
     report = msgspec.convert(value, BackupReport)
     lines: list[str] = []
     if (record := report.backup) is not None and report.counts is not None:
-        lines += [
-            f"Backup {record.name} contains {_format_counts(report.counts)}.",
-            f"{pluralize(report.sent_files, 'new file')} and the archive were uploaded"
-            f" ({format_size(report.sent_bytes)}).",
-        ]
+        lines.append(f"Backup {record.name} contains {_format_counts(report.counts)}.")
+        if is_local(record.name):
+            lines.append("No destination is set, so it is on the same disk as the data.")
+        else:
+            lines.append(
+                f"{pluralize(report.sent_files, 'new file')} and the archive were uploaded"
+                f" ({format_size(report.sent_bytes)})."
+            )
         if record.damaged:
             lines.append(f"Damaged on the server: {record.damaged}.")
         elif record.is_verified:
-            lines.append("It was restored from the destination and verified. All is well.")
+            source = "" if is_local(record.name) else " from the destination"
+            lines.append(f"It was restored{source} and verified. All is well.")
         lines += [f"{name} was pruned." for name in report.removed]
     operator.show(value, *lines)
     problems = filter(None, (report.backup_trouble, report.test_trouble, report.place_trouble))
@@ -405,5 +463,6 @@ def _format_record(record: BackupRecord) -> str:
     notes += ["ARCHIVE DAMAGED"] if record.archive_damaged else []
     notes += [f"{record.damaged} damaged on the server"] if record.damaged else []
     files = f"{pluralize(record.files, 'file')} ({format_size(record.file_bytes)})"
-    facts = [f"{record.made_at:%H:%M %z}", f"archive {format_size(record.archive.size)}", files]
+    size = f"{'data' if is_local(record.name) else 'archive'} {format_size(record.archive.size)}"
+    facts = [f"{record.made_at:%H:%M %z}", size, files]
     return "  ".join([record.name, *facts, *notes])

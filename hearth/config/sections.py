@@ -476,9 +476,10 @@ class StorageConfig(Struct, frozen=True, kw_only=True):
 
 
 class BackupsConfig(Struct, frozen=True, kw_only=True):
-    """Encrypted [backups](../operate/backups.md) on a schedule.
+    """[Backups](../operate/backups.md) on a schedule.
 
-    Hearth makes none until `place` and `public_keys` are set.
+    Local backups need no settings. Encrypted ones on another disk or machine need `place` and
+    `public_keys`. The `keep_` settings and `test_days` apply only to those.
     """
 
     place: BackupUrl | None = None
@@ -532,6 +533,16 @@ class BackupsConfig(Struct, frozen=True, kw_only=True):
     sftp_host_keys: tuple[Fingerprint, ...] = ()
     """The fingerprints of the SFTP server's host keys. Hearth logs in only at a server with one of
     these keys. `hearth backups list` prints the fingerprint that the server shows."""
+
+    local: Boolean = True
+    """Whether to make backups in the data directory too. They last for
+    `moderation.keep_deleted_hours`. A server with PostgreSQL or Cassandra makes none.
+    """
+
+    external: Boolean = False
+    """Whether you back up this server with other tools. This ends the alert that no backup has left
+    its disk, and changes nothing else.
+    """
 
 
 class MediaConfig(Struct, frozen=True, kw_only=True):
@@ -748,8 +759,8 @@ class ModerationConfig(Struct, frozen=True, kw_only=True):
 
     keep_deleted_hours: RetentionHours = 168
     """How long moderator actions can be undone. After that, deleted channels, roles and messages
-    are erased. A change also applies to earlier deletions, but a lower value erases nothing
-    for a day.
+    are erased. Local backups last this long too. A change also applies to earlier deletions, but a
+    lower value erases nothing for a day.
     """
 
 

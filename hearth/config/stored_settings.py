@@ -56,7 +56,7 @@ EDITABLE_SETTINGS = (
     *SMTP_SETTINGS,
     "mail.text",
     *DESTINATION_SETTINGS,
-    *_qualify("backups", "at keep_days keep_weeks keep_months test_days"),
+    *_qualify("backups", "at keep_days keep_weeks keep_months test_days external"),
     "updates.url",
     "voice.guests_check",
     *MEDIA_ADDRESS_SETTINGS,

@@ -22,6 +22,7 @@ from hearth.runtime.future_ids import starting_id
 from hearth.runtime.partitions import LedPartitions
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.stamps import StampLedger, StoreGuard
+from hearth.server.backups.local import LocalBackupService
 from hearth.server.backups.schedule import BackupScheduler
 from hearth.server.imports.sources import configure_imports
 from hearth.server.operator.stored_settings import LiveSettings
@@ -162,6 +163,7 @@ async def _wire(
     config = startup.config
     await runtime.expiry_clock.start(max(admitted.greatest_id, runtime.ids.last))
     runtime.operator.settings = live = await LiveSettings.open(config, runtime)
+    runtime.backups.local = LocalBackupService(live, runtime)
     if startup.agent is None and live.config.backups.place is not None:
         runtime.backups.schedule = BackupScheduler(live.config, runtime)
     if runtime.has_peers:

@@ -17,6 +17,7 @@ from hearth.net.gateway.connection import Gateway
 from hearth.runtime.periodic import run_periodically
 from hearth.runtime.rate_limits import GlobalRateLimiter
 from hearth.runtime.runtime import Runtime
+from hearth.server.backups.offsite_alert import watch_offsite_backups
 from hearth.server.backups.schedule import BackupScheduler, start_backups
 from hearth.server.gifs import start_gifs
 from hearth.server.http import ServerHooks, create_http_server, make_async
@@ -120,6 +121,9 @@ class LeaderServices:
         if runtime.backups.schedule is None and settings.config.backups.place is not None:
             runtime.backups.schedule = BackupScheduler(settings.config, runtime)
         start_backups(settings, runtime, self._metrics)
+        assert runtime.backups.local is not None
+        runtime.backups.local.start()
+        runtime.tasks.start(watch_offsite_backups(settings, runtime), name="offsite-alert")
 
     def manage_https(self, https: HttpsManager) -> None:
         """Let the console show and configure the certificate of an open `HttpsManager`."""
@@ -144,7 +148,13 @@ class LeaderServices:
     async def stop_maintenance(self) -> None:
         """Stop backups and the operator's calls."""
         backups = self._runtime.backups
-        services = self._maintenance, backups.schedule, backups.creator, self.admin_calls
+        services = (
+            self._maintenance,
+            backups.local,
+            backups.schedule,
+            backups.creator,
+            self.admin_calls,
+        )
         await run_optional(*(service.close for service in services if service is not None))
 
     async def stop_writing(self) -> bool:

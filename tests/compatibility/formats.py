@@ -119,6 +119,7 @@ from hearth.server.operator.maintenance import DoctorOutput
 from hearth.server.tls.setup_page import SetupRequest, SetupState
 from hearth.server.workers.reexec import SupervisorHandover
 from hearth.sfu.control import ControlEvent, ControlRequest
+from hearth.store.backups.local import LocalTestResult
 from hearth.store.backups.repository import RepositoryClaim
 from hearth.store.backups.restore import RestoreResult
 from hearth.store.backups.swap import RecoveryPlan
@@ -176,6 +177,7 @@ FORMATS: dict[str, object] = {
     "api_read_state": ReadStateObject,
     "api_relationship_type": RelationshipType,
     "api_resolved": ResolvedData,
+    "backup_local_test": LocalTestResult,
     "backup_manifest": BackupManifest,
     "backup_owner": RepositoryClaim,
     "backup_request": BackupRequest,

@@ -45,8 +45,11 @@ class BackupSendForm(Struct):
 
 @operation(name="send_backup")
 async def send_backup(scope: OperatorScope, body: BackupSendForm) -> BackupReport:
-    """Make the scheduled backup now, after recording it in the operator log."""
-    schedule = scope.runtime.backups.schedule
+    """Log and make the scheduled backup now. Without a destination, it is a local one."""
+    schedule, local = scope.runtime.backups.schedule, scope.runtime.backups.local
+    if schedule is None and local is not None and local.is_enabled() and not body.take_over:
+        await log_operator_action(scope, "send_backup")
+        return await local.run()
     if schedule is None:
         text = "The server has no backup destination."
         remedy = (

@@ -45,7 +45,15 @@ from hearth.runtime.scopes import OperatorScope, SystemScope
 logger = logging.getLogger(__name__)
 
 TaskName = Literal[
-    MaintenanceTaskName, "check", "compact", "search", "stats", "backup", "backup_test", "take_over"
+    MaintenanceTaskName,
+    "check",
+    "compact",
+    "search",
+    "stats",
+    "backup",
+    "backup_test",
+    "take_over",
+    "delete_backups",
 ]
 
 _TASK_SUMMARIES: dict[TaskName, str] = {
@@ -58,6 +66,7 @@ _TASK_SUMMARIES: dict[TaskName, str] = {
     "restart": "Restart the server",
     "check": "Verify all data",
     "compact": "Compact the data files",
+    "delete_backups": "Compact the data files, and delete the local backups",
     "search": "Rebuild the search index",
     "stats": "Measure the data",
     "backup": "Make a backup",
@@ -93,10 +102,11 @@ class TaskForm(Struct):
 
 
 class CompactionForm(Struct):
-    """Whether to also delete the last upgrade's snapshot, and the messages of unknown channels."""
+    """Whether to also delete the upgrade's snapshot, orphaned messages and the local backups."""
 
     delete_snapshot: bool = False
     delete_orphans: bool = False
+    delete_backups: bool = False
 
 
 class RoomSummary(Struct):
@@ -212,7 +222,9 @@ async def compact_leader(scope: SystemScope, body: CompactionForm) -> Compaction
     """Compact the data files of this leader."""
     if body.delete_orphans:
         await purge_orphans(scope.runtime, include_unknown=True)
-    return await _require_compactor(scope.runtime).run(delete_snapshot=body.delete_snapshot)
+    return await _require_compactor(scope.runtime).run(
+        delete_snapshot=body.delete_snapshot, delete_backups=body.delete_backups
+    )
 
 
 # On a crash: the caller repeats what is missing.
@@ -298,8 +310,9 @@ async def _execute_task(
             if (more := len(faults) - MAX_FINDINGS) > 0:
                 faults[MAX_FINDINGS:] = [f"Additional problems: {more}."]
             return [TaskFinding("data", "trouble", fault) for fault in faults]
-        case "compact":
-            done = await _compact_everywhere(runtime, CompactionForm())
+        case "compact" | "delete_backups":
+            compaction = CompactionForm(delete_backups=form.name == "delete_backups")
+            done = await _compact_everywhere(runtime, compaction)
             return [
                 *(TaskFinding("data", "trouble", failure) for failure in done.failures),
                 *(
@@ -320,14 +333,17 @@ async def _execute_task(
 
 
 async def _back_up(runtime: Runtime, name: str) -> list[TaskFinding]:
-    if runtime.backups.schedule is None:
+    schedule, local = runtime.backups.schedule, runtime.backups.local
+    if schedule is not None:
+        report = await schedule.run(test=name == "backup_test", take_over=name == "take_over")
+    elif local is not None and local.is_enabled() and name != "take_over":
+        report = await local.run()
+    else:
         return [
             TaskFinding(
                 "backups", "trouble", "No backup destination is set.", "Set up backups first."
             )
         ]
-    run = runtime.backups.schedule.run
-    report = await run(test=name == "backup_test", take_over=name == "take_over")
     problems = filter(None, (report.backup_trouble, report.test_trouble, report.place_trouble))
     return [
         TaskFinding(

@@ -22,7 +22,7 @@ _LOGGED_SETTINGS = re.compile(
     r"(registration|limits|applications|discovery|media|previews|interactions|moderation)\.\w+"
     r"|server\.(name|\w+_url)|archive\.enabled|communities\.creators"
     r"|updates\.url|push\.(contact|content)|mail\.(server|port|tls|sender|text)"
-    r"|backups\.(at|keep_\w+|test_days|public_keys|s3_endpoint|s3_region|sftp_host_keys)"
+    r"|backups\.(at|keep_\w+|test_days|external|public_keys|s3_endpoint|s3_region|sftp_host_keys)"
     r"|voice\.(addresses|stun|turn|p2p|\w+_kbps|guests_check)"
 )
 """Settings whose values may be logged. Usernames are excluded, because some are tokens."""

@@ -54,6 +54,7 @@ DISK_CATEGORIES = {
     "search.db-shm": "search",
     "blobs": "files",
     "parts": "files",
+    "backups": "backups",
     "cache": "cache",
     "recent": "cache",
 }
@@ -429,8 +430,13 @@ def _measure_disk(data: Path) -> tuple[dict[str, int], int]:
         for name in names:
             part = DISK_CATEGORIES.get((inside / name).parts[0], "other")
             try:
-                sizes[part] += os.lstat(os.path.join(folder, name)).st_blocks * BLOCK_BYTES
+                status = os.lstat(os.path.join(folder, name))
             except FileNotFoundError:
                 continue
+            size = status.st_blocks * BLOCK_BYTES
+            if part != "files" and status.st_nlink > 1:  # Backups share uploads as hard links.
+                is_in_use = os.path.exists(f"{data}/blobs/{name[:2]}/{name[2:4]}/{name}")
+                size = 0 if is_in_use else size // status.st_nlink
+            sizes[part] += size
     stat = os.statvfs(data)
     return sizes, stat.f_bavail * stat.f_frsize

@@ -16,6 +16,7 @@ from hearth.commands.file_ownership import preserve_ownership
 from hearth.commands.formatting import format_size, pluralize
 from hearth.commands.restore_options import find_newer_data, newer_option, revive_option
 from hearth.config import Config
+from hearth.core.backups.local import LOCAL_BACKUPS_DIR
 from hearth.core.backups.manifest import REPAIR_HINT
 from hearth.store.lock import lock_directory
 
@@ -76,6 +77,16 @@ def backup(operator: AdminClient, directory: Path, previous: Path | None) -> Non
         raise click.ClickException(DAMAGED_BACKUP)
 
 
+def describe_local_copies(operator: AdminClient) -> list[str]:
+    """Return a line for the end of a deletion, if local backups still have the data."""
+    if not any((operator.config.server.data / LOCAL_BACKUPS_DIR).glob("*")):
+        return []
+    return [
+        "Local backups keep this data until they expire. To erase them now, run:"
+        " hearth admin compact --delete-backups"
+    ]
+
+
 def _describe_stores(damaged: Sequence[str], missing_messages: int) -> list[str]:
     lines = [f"{name} is damaged in the backup." for name in damaged]
     if missing_messages:
@@ -101,12 +112,33 @@ def restore(
     revive_accounts: bool,
 ) -> None:
     """Copy a backup to an empty data directory."""
+    config = operator.config if data is None else load_config(operator.config_file, data)
+    result = restore_plain(
+        operator,
+        config,
+        directory,
+        without_damaged=without_damaged,
+        newer=newer,
+        revive=revive_accounts,
+    )
+    print_restore_result(operator, config, result)
+
+
+def restore_plain(
+    operator: AdminClient,
+    config: Config,
+    directory: Path,
+    *,
+    without_damaged: bool,
+    newer: Path | None,
+    revive: bool,
+) -> "RestoreResult":
+    """Restore the plain backup in `directory` into the empty data directory of `config`."""
     from hearth.store.backups.restore import restore as restore_into
 
-    config = operator.config if data is None else load_config(operator.config_file, data)
     target = config.server.data
     with report_errors(config), preserve_ownership(target, directory), lock_empty_directory(target):
-        result = restore_into(
+        return restore_into(
             directory,
             target,
             metadata=config.storage.metadata,
@@ -115,10 +147,9 @@ def restore(
             reserve_bytes=config.storage.reserve_bytes,
             without_damaged=without_damaged,
             open_bucket=lambda url: _open_bucket(config, url),
-            newer=find_newer_data(operator, newer, revive=revive_accounts, backup=directory),
+            newer=find_newer_data(operator, newer, revive=revive, backup=directory),
             require_newer=newer is not None,
         )
-    print_restore_result(operator, config, result)
 
 
 def print_restore_result(

@@ -141,10 +141,21 @@ def check(operator: AdminClient) -> None:
     is_flag=True,
     help="Also delete the messages of channels that the database lacks.",
 )
+@click.option(
+    "--delete-backups",
+    is_flag=True,
+    help="Also delete the local backups. The server then makes a new one.",
+)
 @admin_command
-def compact(operator: AdminClient, delete_snapshot: bool, delete_orphans: bool) -> None:
+def compact(
+    operator: AdminClient, delete_snapshot: bool, delete_orphans: bool, delete_backups: bool
+) -> None:
     """Remove deleted text from the data files. The server can keep running."""
-    form = {"delete_snapshot": delete_snapshot, "delete_orphans": delete_orphans}
+    form = {
+        "delete_snapshot": delete_snapshot,
+        "delete_orphans": delete_orphans,
+        "delete_backups": delete_backups,
+    }
     value = operator.call("compact_storage", form)
     sizes = f"{format_size(value['before_bytes'])} before, {format_size(value['after_bytes'])} now"
     failures = [f"Not compacted: {failure}" for failure in value["failures"]]

@@ -4,6 +4,7 @@ from pathlib import Path
 
 import click
 
+from hearth.commands.admin.backups import describe_local_copies
 from hearth.commands.admin.client import (
     AdminClient,
     admin_command,
@@ -152,7 +153,7 @@ def erase_deleted(operator: AdminClient, name: str, yes: bool) -> None:
     """Erase what moderators have deleted in a guild, so that nobody can restore it."""
     confirm(f"Erase the deleted channels, roles and messages of {name} permanently?", yes)
     value = operator.call("erase_deleted_as_operator", {"guild": name})
-    operator.show(value, f"Erased all deleted content in {name}.")
+    operator.show(value, f"Erased all deleted content in {name}.", *describe_local_copies(operator))
 
 
 @guild.command("transfer")

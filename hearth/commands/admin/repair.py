@@ -15,6 +15,7 @@ from hearth.commands.config import report_errors
 from hearth.commands.file_ownership import preserve_ownership
 from hearth.commands.progress import ProgressLine
 from hearth.config import Config
+from hearth.core.backups.local import is_local
 from hearth.store.lock import AlreadyRunningError, lock_directory
 
 if TYPE_CHECKING:
@@ -33,7 +34,7 @@ EXIT_LOSSES = 3
 @click.option(
     "--backup",
     metavar="BACKUP",
-    help="Directory of a plain backup. With --key, a backup's name; default: the newest good one.",
+    help="A backup's name, or the directory of a plain one. Default: the newest good one.",
 )
 @click.option("--place", metavar="PLACE", help="Backup destination. Default: backups.place.")
 @click.option(
@@ -57,9 +58,12 @@ def repair(
 ) -> None:
     """Keep what is readable of damaged data, and fill the gaps from a backup.
 
-    Stop the server first. Exits with 3 if something stays lost.
+    Stop the server first. Without --key or --backup, this uses a local backup. Exits with 3 if
+    something stays lost.
     """
+    from hearth.commands.local_backups import choose_repair_source
     from hearth.commands.repair_backup import fetch_backup
+    from hearth.store.backups.local import get_local_path
     from hearth.store.repair.originals import ORIGINALS_DIR, choose_originals, has_originals
     from hearth.store.repair.startup import DOWNLOAD_DIR, delete_download, delete_unseen_report
 
@@ -71,6 +75,7 @@ def repair(
     progress = ProgressLine()
     folder = None if backup is None else Path(backup)
     earlier = None
+    is_unspecified = key is None and backup is None and not without_backup
     with report_errors(config), preserve_ownership(data), ExitStack() as stack:
         stack.callback(os.close, _lock(data))
         stack.callback(progress.clear)
@@ -82,13 +87,19 @@ def repair(
             backup, earlier = fetch_backup(
                 operator, folder, key=key, name=backup, place=place, progress=on_progress
             )
+        else:
+            if is_unspecified:
+                backup = choose_repair_source(config)
+            if backup is not None and is_local(backup) and not os.path.exists(backup):
+                folder = get_local_path(data, backup)
         run = partial(_repair, config, folder, originals, progress, keep_uncertain)
         # A later repair can't fill gaps in the metadata, so the key must not be an afterthought.
-        has_unused_backups = folder is None and load_stored_settings(config).backups.place
-        if has_unused_backups and not (dry_run or without_backup or run(dry_run=True).is_whole):
+        has_unused_backups = is_unspecified and load_stored_settings(config).backups.place
+        if has_unused_backups and not (dry_run or run(dry_run=True).is_whole):
+            accept = "--without-backup" if backup is None else f"--backup {backup}"
             raise click.ClickException(
                 "Your backups may have what the damage has cost. Add --key FILE with your backup"
-                " key, or --without-backup to accept the loss. Nothing was changed."
+                f" key, or {accept} to accept the loss. Nothing was changed."
             )
         report = run(dry_run=dry_run)
     if earlier is not None and report.lacks_content:

@@ -7,6 +7,7 @@ from typing import Any
 
 import click
 
+from hearth.commands.admin.backups import describe_local_copies
 from hearth.commands.admin.client import (
     AdminClient,
     admin_command,
@@ -213,7 +214,7 @@ def delete_user(operator: AdminClient, name: str, purge: bool, yes: bool) -> Non
     messages = " and all their messages" if purge else ""
     confirm(f"Delete {name}{messages} permanently?", yes)
     operator.call("delete_user", {"user": name, "purge": purge})
-    operator.show({}, f"Deleted {name}.")
+    operator.show({}, f"Deleted {name}.", *describe_local_copies(operator))
 
 
 @user.command("export")

@@ -34,8 +34,10 @@ def check_backups(config: Config) -> list[Finding]:
     settings = config.backups
     if (active := _get_active_destination(config)) != settings.place:
         return [_report_config_mismatch(active, settings.place)]
+    if settings.place is None and settings.external:
+        return [Finding(_SUBJECT, "ok", "You have confirmed that other tools back up this server.")]
     if settings.place is None:
-        text = "Automatic backups are not configured."
+        text = "No backup destination is set, so no backup leaves this server's disk."
         remedy = "Run `hearth backups key FILE` and follow its steps. See docs/operate/backups.md."
         return [Finding(_SUBJECT, "warning", text, remedy, advice="backups")]
     try:

@@ -80,12 +80,15 @@ class BackupManifest(Struct, frozen=True, kw_only=True):
 class BackupWriter(Protocol):
     """Backs up the data of the running server."""
 
-    async def create(self, directory: str, previous: str | None) -> tuple[BackupManifest, float]:
+    async def create(
+        self, directory: str, previous: str | None, *, only_list_files: bool = False
+    ) -> tuple[BackupManifest, float]:
         """Write a backup to the new `directory`.
 
         Return its manifest and the length of the write pause in milliseconds. `previous` is an
         earlier backup to hard-link files and repair corruption from. The caller must prevent blob
-        deletion until this returns. Raises `BackupError`.
+        deletion until this returns. With `only_list_files`, the backup relies on the server's own
+        files. Raises `BackupError`.
         """
         ...
 

@@ -91,12 +91,18 @@ class MaintenanceTask(Struct, kw_only=True):
 
 
 class BackupsState(Struct, kw_only=True):
-    """The scheduled backups. `kept` are those that the last run found at the destination."""
+    """The scheduled backups. `kept` are those that the last run found at the destination.
+
+    `local` are those in the data directory, and `external` is the setting.
+    """
 
     place: str | None = None
     running: bool = False
     next_at: str | None = None
     kept: list[BackupRecord] = []
+    local: list[BackupRecord] = []
+    makes_local: bool = False
+    external: bool = False
 
 
 class CertificateState(Struct, kw_only=True):
@@ -148,13 +154,14 @@ RecoveryStep = Literal[
 class RecoveryForm(Struct):
     """A step of a restore or a rollback.
 
-    `key` is the private key for `backup`. `place` holds the settings of a destination to read from,
-    by `section.key`, and defaults to the server's own. A `restore` confirms the `preparation` that
-    the operator has seen, and a `rollback` the `version` to return to.
+    `key` is the private key for `backup`, unless that is a local one. `place` holds the settings of
+    a destination to read from, by `section.key`, and defaults to the server's own. A `restore`
+    confirms the `preparation` that the operator has seen, and a `rollback` the `version` to return
+    to.
     """
 
     step: RecoveryStep
-    backup: Annotated[str, Meta(pattern=r"\A(\d{4}-\d\d-\d\d\.\d{1,9})?\Z")] = ""
+    backup: Annotated[str, Meta(pattern=r"\A((local/)?\d{4}-\d\d-\d\d\.\d{1,9})?\Z")] = ""
     key: Annotated[str, Meta(max_length=16_384)] = ""
     place: Annotated[dict[str, Any], Meta(max_length=20)] = {}
     preparation: Annotated[str, Meta(max_length=64)] = ""

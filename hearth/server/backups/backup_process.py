@@ -34,6 +34,7 @@ from hearth.store.backups.destinations import BucketDestination
 from hearth.store.backups.errors import BACKUP_ERRORS, RepositoryError, describe_backup_error
 from hearth.store.backups.repository import ARCHIVE_SUFFIX, BackupRepository, backup_key
 from hearth.store.backups.restore import read_manifest
+from hearth.store.backups.sources import EncryptedBackup
 from hearth.store.backups.upload import BackupUploader
 from hearth.store.files.bucket import S3Bucket
 from hearth.store.filesystem import FileCopier, digest_file, make_private_dirs, read_or_empty
@@ -171,7 +172,7 @@ class _BackupRun:
         if faults := await self._prune():
             report.place_trouble = BackupProblem(
                 f"Backups in {repository.destination.name} are damaged."
-                f" {' '.join(_truncate(faults))}",
+                f" {' '.join(truncate_faults(faults))}",
                 "Check the destination's disk. To discard a backup, delete its file"
                 " backups/NAME.json.",
             )
@@ -192,15 +193,11 @@ class _BackupRun:
 
         report = self._report
         try:
-            result = await verify_backup(
-                self._repository,
-                record.name,
-                self._work_dir / "scratch",
-                self._request.storage,
-                [key],
-                lambda hash: [self._keys.private_key(hash)],
+            backup = EncryptedBackup(
+                self._repository, record.name, [key], lambda hash: [self._keys.private_key(hash)]
             )
-            record = replace(record, tested_at=self._now, faults=_truncate(result.faults))
+            result = await verify_backup(backup, self._work_dir / "scratch", self._request.storage)
+            record = replace(record, tested_at=self._now, faults=truncate_faults(result.faults))
             await self._repository.save(record)
             report.backup = report.kept[-1] = record
             await uploader.reupload(result.damaged_files)
@@ -240,7 +237,8 @@ class _BackupRun:
         return await self._repository.sweep(spare)
 
 
-def _truncate(faults: Sequence[str]) -> tuple[str, ...]:
+def truncate_faults(faults: Sequence[str]) -> tuple[str, ...]:
+    """Return the first faults, and the number of the others."""
     more = len(faults) - MAX_REPORTED_FAULTS
     return (*faults[:MAX_REPORTED_FAULTS], *([f"Additional problems: {more}."] if more > 0 else []))
 

@@ -24,7 +24,8 @@ from hearth.config.stored_settings import (
     get_locked_settings,
     get_setting,
 )
-from hearth.core.backups.manifest import KEY_FILE, MESSAGES_FILE, METADATA_FILE
+from hearth.core.backups.local import is_local
+from hearth.core.backups.manifest import KEY_FILE, MESSAGES_FILE, METADATA_FILE, BackupError
 from hearth.core.backups.retention import BackupRecord
 from hearth.core.errors import ApiError
 from hearth.core.operator.maintenance import (
@@ -51,6 +52,7 @@ from hearth.store.backups.carry_over import (
     read_log_entries,
     readonly_uri,
 )
+from hearth.store.backups.local import list_local_backups
 from hearth.store.backups.offline import estimate_backup_bytes, get_bucket_url
 from hearth.store.backups.swap import LAST_RESULT_FILE, STAGING_DIR, RecoveryPlan, RevivedData
 from hearth.store.data_directory import PLAN_FILE
@@ -81,6 +83,9 @@ RESULT_TTL_S = 14 * 86_400.0
 MAX_NAMES = 100
 """Maximum number of revived accounts that the console lists."""
 
+LOCAL_TEST_STEP = "test_local"
+"""The step of `restore_process` that tests a new local backup."""
+
 _UNCHANGED = "Nothing was changed."
 
 
@@ -106,6 +111,8 @@ class RestoreResponse(Struct):
     findings: list[TaskFinding] = []
     found: list[BackupRecord] | None = None
     prepared: PreparedRestore | None = None
+    faults: tuple[str, ...] | None = None
+    """The faults of a local backup, if its test has finished."""
 
 
 def error_finding(text: str, todo: str = "") -> TaskFinding:
@@ -215,7 +222,16 @@ class RecoveryManager:
 
     async def _fetch(self, form: RecoveryForm, task: MaintenanceTask) -> list[TaskFinding]:
         config = self._live.config
-        settings = _resolve_destination(config, form.place)
+        if form.step == "find" and not form.place and config.backups.place is None:
+            task.value = await asyncio.to_thread(list_local_backups, self._data) or None
+            if task.value is not None:
+                return []
+        if not is_local(form.backup):
+            settings = _resolve_destination(config, form.place)
+        elif form.place or form.step != "prepare":
+            raise StorageOpenError("A local backup has neither a destination nor a key.")
+        else:
+            settings = config.backups
         if form.step == "prepare":
             await asyncio.to_thread(_require_restorable, config)
         request = RestoreRequest(
@@ -224,7 +240,7 @@ class RecoveryManager:
             key=form.key,
             settings=settings,
             place=form.place if config.backups.place is None else {},
-            staying=_preserved_settings(config),
+            staying=_preserved_settings(config, form.backup),
             storage=config.storage,
             data=self._data,
             work=self._data / RESTORE_WORK_DIR,
@@ -287,7 +303,7 @@ class RecoveryManager:
         data, config, ready = self._data, self._live.config, self._prepared
         if ready is None or (ready.backup, ready.id) != (form.backup, form.preparation):
             raise StorageOpenError("This backup is not ready. Fetch it again.")
-        if _preserved_settings(config) != self._preserved:
+        if _preserved_settings(config, ready.backup) != self._preserved:
             raise StorageOpenError(
                 "The backup, certificate or voice settings have changed. Fetch it again."
             )
@@ -362,6 +378,27 @@ async def _run_process(request: RestoreRequest) -> RestoreResponse:
     return msgspec.json.decode(output, type=RestoreResponse)
 
 
+async def run_local_test(
+    data: Path, name: str, storage: StorageConfig, work: Path
+) -> tuple[str, ...]:
+    """Restore a local backup into `work`, and return its faults. Raises `BackupError`."""
+    request = RestoreRequest(
+        step=LOCAL_TEST_STEP,
+        backup=name,
+        key="",
+        settings=BackupsConfig(),
+        place={},
+        staying={},
+        storage=storage,
+        data=data,
+        work=work,
+    )
+    response = await _run_process(request)
+    if response.faults is None:
+        raise BackupError(response.findings[0].text)
+    return response.faults
+
+
 def _revived_by_restore(data: Path) -> RevivedData:
     """Return the accounts to report if corruption keeps the swap from deleting them again."""
     older, key = (
@@ -380,9 +417,10 @@ def _revived_by_rollback(data: Path) -> RevivedData:
     return RevivedData(*find_revived(readonly_uri(data / METADATA_FILE), older, key))
 
 
-def _preserved_settings(config: Config) -> dict[str, Any]:
-    """Return the console's settings for addresses, and for backups if they have a destination."""
-    kept = ("tls.", *MEDIA_ADDRESS_SETTINGS, *(["backups."] if config.backups.place else []))
+def _preserved_settings(config: Config, backup: str) -> dict[str, Any]:
+    """Return the console's settings for addresses, and for backups unless a destination is new."""
+    keeps_backups = config.backups.place or is_local(backup)
+    kept = ("tls.", *MEDIA_ADDRESS_SETTINGS, *(["backups."] if keeps_backups else []))
     values = {k: get_setting(config, k) for k in config.source.stored if k.startswith(kept)}
     return msgspec.to_builtins(values, enc_hook=str)
 

@@ -1,4 +1,4 @@
-"""The child process that lists, tests or downloads backups for the console.
+"""The child process that lists, tests or downloads backups for the console, and tests local ones.
 
 It reads a `RestoreRequest` from stdin and prints a `RestoreResponse`, so the private key never
 appears in a file or a command line. It never writes to the destination, and is safe to kill at any
@@ -17,6 +17,7 @@ from pathlib import Path
 import msgspec
 
 from hearth.config.stored_settings import DESTINATION_SETTINGS, MEDIA_ADDRESS_SETTINGS
+from hearth.core.backups.local import is_local
 from hearth.core.backups.manifest import BLOBS_DIR, KEY_FILE, METADATA_FILE
 from hearth.core.backups.retention import BackupRecord
 from hearth.core.encryption import NONCE_BYTES
@@ -25,10 +26,11 @@ from hearth.core.operator.stored_settings import decrypt_settings, encrypt_setti
 from hearth.core.ports.errors import StorageError
 from hearth.core.users.auth.models import ACTIVE
 from hearth.runtime.runtime import Runtime
-from hearth.server.backups.backup_process import MAX_REPORTED_FAULTS
+from hearth.server.backups.backup_process import MAX_REPORTED_FAULTS, truncate_faults
 from hearth.server.backups.destinations import open_repository
 from hearth.server.backups.recovery import (
     FETCHED_DIR,
+    LOCAL_TEST_STEP,
     PARTIAL_DIR,
     RestoreRequest,
     RestoreResponse,
@@ -39,7 +41,9 @@ from hearth.store.backups import age
 from hearth.store.backups.carry_over import find_revived, postpone_retention, readonly_uri
 from hearth.store.backups.download import fetched_bytes
 from hearth.store.backups.errors import BACKUP_ERRORS, RepositoryError, describe_backup_error
+from hearth.store.backups.local import get_local_path, list_local_backups
 from hearth.store.backups.repository import BackupRepository
+from hearth.store.backups.sources import EncryptedBackup, LocalBackup
 from hearth.store.filesystem import make_private_dirs
 from hearth.store.free_space import disk_full_error, free_bytes
 from hearth.store.retry import Retrier
@@ -52,6 +56,8 @@ async def handle_request(request: RestoreRequest) -> RestoreResponse:
     """Run the requested step."""
     try:
         make_private_dirs(request.work)
+        if is_local(request.backup):
+            return await _fetch_local(request)
         retrier = Retrier(enabled=request.step != "find")
         async with open_repository(request.settings, request.work, retrier=retrier) as repository:
             records = (await repository.list_backups()).records
@@ -65,9 +71,7 @@ async def handle_request(request: RestoreRequest) -> RestoreResponse:
             for record in records:
                 if record.name == request.backup:
                     return await _fetch(request, repository, record)
-            return RestoreResponse(
-                [error_finding(f"There is no backup {request.backup}.", "Choose another one.")]
-            )
+            return _unknown_backup(request)
     except StorageError as error:
         return RestoreResponse([error_finding(str(error), "Nothing was changed.")])
     except RepositoryError as error:
@@ -78,10 +82,27 @@ async def handle_request(request: RestoreRequest) -> RestoreResponse:
         )
 
 
+def _unknown_backup(request: RestoreRequest) -> RestoreResponse:
+    text = f"There is no backup {request.backup}."
+    return RestoreResponse([error_finding(text, "Choose another one.")])
+
+
+async def _fetch_local(request: RestoreRequest) -> RestoreResponse:
+    """Restore a local backup and check it."""
+    records = {record.name: record for record in list_local_backups(request.data)}
+    if (record := records.get(request.backup)) is None:
+        return _unknown_backup(request)
+    backup = LocalBackup(get_local_path(request.data, record.name))
+    if request.step == LOCAL_TEST_STEP:
+        result = await verify_backup(backup, request.work / FETCHED_DIR, request.storage)
+        return RestoreResponse(faults=truncate_faults(result.faults))
+    return await _verify(request, backup, record, [])
+
+
 async def _fetch(
     request: RestoreRequest, repository: BackupRepository, record: BackupRecord
 ) -> RestoreResponse:
-    """Restore a backup and check it. The step `prepare` adapts it for this server."""
+    """Download a backup and check it."""
     try:
         keys = age.read_private_keys(io.BytesIO(request.key.encode()), "")
     except RepositoryError:
@@ -92,7 +113,7 @@ async def _fetch(
     if not matching:
         needed = f"It needs the private key for {' or '.join(record.public_keys)}."
         return RestoreResponse([error_finding(f"This key cannot decrypt {record.name}.", needed)])
-    keep, operators = request.step == "prepare", list[str]()
+    keep = request.step == "prepare"
     # The archive is on the disk twice for a moment. Its unpacked size is checked on the way.
     needed_bytes = (
         2 * record.archive.size + keep * record.file_bytes + request.storage.reserve_bytes
@@ -101,16 +122,28 @@ async def _fetch(
     if free_bytes(request.data) < needed_bytes:
         raise disk_full_error(request.data, needed_bytes)
     folder = request.work / FETCHED_DIR
-    adapt = partial(_preserve_settings, request, matching, operators) if keep else None
     if keep:
         _move_files(request.data / PARTIAL_DIR, folder)
+    backup = EncryptedBackup(repository, record.name, keys, lambda _: keys)
     try:
-        result = await verify_backup(
-            repository, record.name, folder, request.storage, keys, lambda _: keys, adapt
-        )
+        return await _verify(request, backup, record, matching)
     except RepositoryError:
         _move_files(folder, request.data / PARTIAL_DIR)
         raise
+
+
+async def _verify(
+    request: RestoreRequest,
+    backup: EncryptedBackup | LocalBackup,
+    record: BackupRecord,
+    public_keys: list[str],
+) -> RestoreResponse:
+    """Restore a backup and check it. The step `prepare` adapts it for this server."""
+    keep = request.step == "prepare"
+    folder = request.work / FETCHED_DIR
+    operators: list[str] = []
+    adapt = partial(_preserve_settings, request, public_keys, operators) if keep else None
+    result = await verify_backup(backup, folder, request.storage, adapt)
     # Lost files and messages do not block a restore. The operator is warned first.
     accepted = result.damaged_messages + keep * len(result.damaged_files)
     if result.counts is None or len(result.faults) > accepted:

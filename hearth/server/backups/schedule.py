@@ -22,9 +22,11 @@ from msgspec.structs import replace
 from hearth.actions.operator.alerts import clear_alert, raise_alert
 from hearth.actions.operator.stamps import verify_stamps
 from hearth.config import Config
+from hearth.core.backups.local import OFFSITE_ALERT
 from hearth.core.backups.manifest import REPAIR_HINT, BackupError
 from hearth.core.backups.retention import BackupRecord
 from hearth.core.backups.schedule import BackupProblem, BackupReport
+from hearth.core.ids import created_ms
 from hearth.core.operator.maintenance import BackupsState
 from hearth.core.operator.stamps import BACKUP_STAMPS
 from hearth.core.ports.errors import StorageError
@@ -73,6 +75,9 @@ STALL_TIMEOUT_S = 86_400.0
 MOVE_GRACE_S = 2 * 86_400.0
 """How long tighter retention waits after a reboot. If this is a clone, the original can object."""
 
+_ID_SKEW_S = 60.0
+"""How far an ID can be ahead of a correct clock."""
+
 _MAX_REPORT_BYTES = 64 << 20
 _RETRY_HINT = "Fix the cause, then run: hearth backups run"
 
@@ -106,6 +111,29 @@ def last_due(times: Sequence[str], wall: float) -> float:
 def next_due(times: Sequence[str], wall: float) -> float:
     """Return the first moment after `wall` at which the local clock shows one of `times`."""
     return min(due for due in _scheduled_times(times, wall) if due > wall)
+
+
+async def find_due_time(runtime: Runtime, times: Sequence[str]) -> float | None:
+    """Return the last scheduled time, or None if the server had no account then."""
+    if (account_id := await runtime.metadata.oldest_account_id()) is None:
+        return None
+    wall = runtime.clock.wall()
+    due_at = last_due(times, wall)
+    # An ID from the future says nothing about the server's age.
+    return None if due_at < created_ms(account_id) / 1000 <= wall + _ID_SKEW_S else due_at
+
+
+def is_offsite(config: Config) -> bool:
+    """Return whether the destination survives a failure of the data directory's disk."""
+    from hearth.server.backups.destinations import is_same_disk
+
+    destination = config.backups.place
+    if destination is None or not destination.startswith("/"):
+        return destination is not None
+    try:
+        return not is_same_disk(Path(destination), config.server.data)
+    except OSError:  # It is on a disk that fails, which the next backup reports.
+        return True
 
 
 def _scheduled_times(times: Sequence[str], wall: float) -> Iterator[float]:
@@ -474,6 +502,8 @@ class BackupScheduler:
             logger.warning("backup failed again reason=%s", report.backup_trouble.text)
             return
         if record is not None:
+            if await asyncio.to_thread(is_offsite, self._config):
+                await clear_alert(runtime, OFFSITE_ALERT)
             steps.append((DESTINATION_ALERT, report.place_trouble, ""))
             gap = BackupProblem(
                 f"Items that are damaged or missing on the server: {record.damaged}.",

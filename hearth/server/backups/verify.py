@@ -1,8 +1,8 @@
-"""Test restores: downloads a backup into a scratch directory, opens it and checks it."""
+"""Test restores: fetches a backup into a scratch directory, opens it and checks it."""
 
 import asyncio
 import shutil
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable
 from pathlib import Path
 
 from msgspec import Struct
@@ -14,10 +14,9 @@ from hearth.core.ports.errors import StorageOpenError
 from hearth.runtime.maintenance import check_stores
 from hearth.runtime.runtime import Runtime
 from hearth.server.bootstrap import open_runtime
-from hearth.store.backups.download import fetch_files, fetch_stores
 from hearth.store.backups.errors import CorruptBackupError, RepositoryError
-from hearth.store.backups.repository import BackupRepository
 from hearth.store.backups.restore import examine_stores, finalize_restore, require_undamaged
+from hearth.store.backups.sources import EncryptedBackup, LocalBackup
 from hearth.store.filesystem import FileCopier, make_private_dirs
 
 
@@ -40,19 +39,15 @@ class VerificationResult(Struct):
 
 
 async def verify_backup(
-    repository: BackupRepository,
-    name: str,
+    backup: EncryptedBackup | LocalBackup,
     scratch: Path,
     storage: StorageConfig,
-    keys: Sequence[str],
-    file_keys: Callable[[str], Sequence[str]],
     adapt: Callable[[Runtime], Awaitable[None]] | None = None,
 ) -> VerificationResult:
     """Restore a backup into the new directory `scratch`, check it, and delete it.
 
-    `keys` decrypt the archive, and `file_keys` returns the keys for a file's hash. Files are
-    verified but not kept, so they need little disk space. Raises one of `BACKUP_ERRORS` if the test
-    cannot finish.
+    Files are verified but not kept, so they need little disk space. Raises one of `BACKUP_ERRORS`
+    if the test cannot finish.
 
     With `adapt`, the directory and its files are kept, and `adapt` receives the verified runtime.
     """
@@ -64,20 +59,17 @@ async def verify_backup(
         map_size_bytes=storage.map_size_bytes, reserve_bytes=storage.reserve_bytes
     )
     try:
-        manifest = await fetch_stores(repository, name, scratch, keys, copier)
+        manifest = await backup.fetch_stores(scratch, copier)
         result.counts, result.lost_files = manifest.counts, len(manifest.lost)
         manifest = await asyncio.to_thread(examine_stores, scratch, manifest)
         if manifest.damaged_stores:
             require_undamaged(manifest)
         result.missing_messages = manifest.missing_messages
         result.known_damage = manifest.count_damage()
-        intact, damaged = await fetch_files(
-            repository, scratch, manifest, file_keys, copier, keep=keep
-        )
+        intact, damaged = await backup.fetch_files(scratch, manifest, copier, keep=keep)
         result.damaged_files = damaged
-        result.faults += [
-            f"File {entry} is damaged or missing at the destination." for entry in damaged
-        ]
+        where = "in the backup" if isinstance(backup, LocalBackup) else "at the destination"
+        result.faults += [f"File {entry} is damaged or missing {where}." for entry in damaged]
         await asyncio.to_thread(
             finalize_restore, scratch, manifest, None, None, local_storage.map_size_bytes
         )

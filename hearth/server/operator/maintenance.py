@@ -26,6 +26,7 @@ from hearth.core.operator.ports import MaintenanceTaskName
 from hearth.core.serialization import timestamp
 from hearth.runtime.runtime import Runtime
 from hearth.server.backups.recovery import RecoveryManager
+from hearth.server.backups.schedule import next_due
 from hearth.server.notifications.email import create_smtp_client
 from hearth.server.operator.statistics import StatisticsCollector
 from hearth.server.operator.stored_settings import LiveSettings
@@ -76,12 +77,11 @@ class MaintenanceService:
         await self._collector.save()
 
     async def state(self) -> MaintenanceState:
-        schedule = self._runtime.backups.schedule
         return MaintenanceState(
             started_at=self._started_at,
             cluster=self._live.config.cluster.address is not None,
             waiting=self._live.pending_restart(),
-            backups=BackupsState() if schedule is None else schedule.state(),
+            backups=await self._backups_state(),
             certificate=self._certificate_state(),
             updates=await self._releases.state(),
             recovery=await self._recovery.state(),
@@ -120,6 +120,19 @@ class MaintenanceService:
         age = await asyncio.to_thread(import_module, "hearth.store.backups.age")
         private_key = age.generate_private_key()
         return private_key, age.derive_public_key(private_key)
+
+    async def _backups_state(self) -> BackupsState:
+        backups, settings = self._runtime.backups, self._live.config.backups
+        assert backups.local is not None
+        state = BackupsState() if backups.schedule is None else backups.schedule.state()
+        state.local = await backups.local.list_backups()
+        state.makes_local = backups.local.is_enabled()
+        state.external = settings.external
+        state.running |= backups.local.is_running()
+        if state.makes_local and settings.at:
+            next_at = next_due(settings.at, self._runtime.clock.wall())
+            state.next_at = timestamp(int(next_at * 1000))
+        return state
 
     async def _summarize_nodes(self) -> list[NodeSummary]:
         if self._cluster_status is None:

@@ -21,6 +21,7 @@ from hearth.actions.operator.account_deletion import finish_deletions
 from hearth.actions.operator.alerts import clear_alert, raise_alert
 from hearth.actions.webhooks import crossposts
 from hearth.config import Config
+from hearth.core.backups.local import LOCAL_BACKUPS_DIR
 from hearth.core.errors import ApiError
 from hearth.core.messages.erasure.ports import CompactionResult
 from hearth.core.ports.errors import StorageError, StorageOpenError
@@ -56,7 +57,9 @@ class DataCompactor:
         self._config, self._runtime, self._files = config, runtime, files
         self._data = config.server.data
 
-    async def run(self, *, delete_snapshot: bool = False) -> CompactionResult:
+    async def run(
+        self, *, delete_snapshot: bool = False, delete_backups: bool = False
+    ) -> CompactionResult:
         """See the port. A file that fails does not stop the others."""
         runtime, started = self._runtime, time.monotonic()
         failures: list[str] = []
@@ -77,6 +80,11 @@ class DataCompactor:
             before = self._size()
             for name, compact in self._files.items():
                 await attempt(name, compact(self._config.storage.reserve_bytes))
+        if (local := runtime.backups.local) is not None:
+            # This comes last, so that every later backup is made from the compacted files.
+            await attempt(
+                LOCAL_BACKUPS_DIR, local.delete_all() if delete_backups else local.prune()
+            )
         result = CompactionResult(
             before_bytes=before,
             after_bytes=self._size(),
@@ -108,7 +116,7 @@ class DataCompactor:
         data, storage = self._data.absolute(), self._config.storage
         names = snapshot.SNAPSHOT_DIR, swap.STAGING_DIR, state.PRE_TRANSFER_DIR, state.TRANSFER_DIR
         folders = [
-            *(data / name for name in (*names, "exports", ORIGINALS_DIR)),
+            *(data / name for name in (*names, "exports", ORIGINALS_DIR, LOCAL_BACKUPS_DIR)),
             *swap.list_replaced(data),
         ]
         elsewhere = {

@@ -147,4 +147,6 @@ def _summarize(store: str, problems: list[str]) -> list[str]:
 def _get_remedy(runtime: Runtime) -> str:
     if runtime.backups.schedule is not None:
         return "Stop Hearth, and run `hearth admin repair --key FILE` with your backup key."
+    if runtime.backups.local is not None and runtime.backups.local.is_enabled():
+        return "Stop Hearth, and run `hearth admin repair` before the local backups expire."
     return "Stop Hearth, and run `hearth admin repair`. With a backup, add `--backup DIRECTORY`."

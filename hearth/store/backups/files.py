@@ -72,8 +72,7 @@ class DiskFileBackup:
 
     def list_all(self) -> Iterator[str]:
         """Yield every stored file, ascending."""
-        for prefix in HASH_PREFIXES:
-            yield from (file.name for file in self._source.list_files(prefix))
+        return _list_stored(self._source)
 
     def _add_file(self, name: str) -> bool:
         """Add an intact copy as cheaply as possible. Return whether one was found."""
@@ -159,6 +158,38 @@ class DiskFileBackup:
         self._copier.checkpoint(0)
 
 
+class ListedFileBackup:
+    """Like `DiskFileBackup`, for files that can't be hard-linked and must not be stored twice.
+
+    The backup's directory of files is a symbolic link to the server's.
+    """
+
+    def __init__(self, source: Scrubber, target: Path) -> None:
+        self._source = source
+        # A relative link survives a move of the data directory.
+        live = source.path.parent.resolve() / source.path.name
+        (target / BLOBS_DIR).symlink_to(os.path.relpath(live, target.resolve()))
+        self.count = self.size = 0
+        self.lost: list[str] = []
+        self.replaced: list[str] = []
+
+    def lines(self, names: Iterable[str]) -> Iterator[bytes]:
+        """Yield the line of each file that the metadata name and the server has."""
+        for name in names:
+            path = self._source.path / _blob_path(name)
+            if self._source.is_damaged(name) or not path.is_file():
+                self.lost.append(name)
+                continue
+            size = path.stat().st_size
+            self.count += 1
+            self.size += size
+            yield f"{name} {size}\n".encode()
+
+    def list_all(self) -> Iterator[str]:
+        """Yield every stored file, ascending."""
+        return _list_stored(self._source)
+
+
 class BucketFileBackup:
     """Like `DiskFileBackup`, for files that stay in their bucket and are only listed."""
 
@@ -205,6 +236,11 @@ def list_blobs(sql: SqlConnection, more: Iterable[bytes]) -> Iterator[str]:
             yield from batch
 
     return (blob.hex() for blob, _ in groupby(heapq.merge(referenced(), sorted(more))))
+
+
+def _list_stored(source: Scrubber) -> Iterator[str]:
+    for prefix in HASH_PREFIXES:
+        yield from (file.name for file in source.list_files(prefix))
 
 
 def _blob_path(name: str) -> Path:

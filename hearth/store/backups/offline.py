@@ -61,27 +61,27 @@ def estimate_backup_bytes(metadata: StoredMetadata) -> int:
     needed = metadata.size()
     with suppress(FileNotFoundError):  # A keyspace's size shows only while it is copied.
         needed += (data / MESSAGES_FILE).stat().st_size
-    if not _can_link(data):
+    if not can_link_blobs(data, data):
         needed += sum(entry.stat().st_size for _, entry in _iter_blobs(blobs))
     return needed + _FOLDER_BYTES * sum(len(_list_dir(blobs / name)) for name in HASH_PREFIXES)
 
 
-def _can_link(data: Path) -> bool:
-    """Test for hard links. Some file systems lack them, and they cannot cross mounts."""
+def can_link_blobs(data: Path, folder: Path) -> bool:
+    """Test for hard links in `folder`. Some file systems lack them, and none cross mounts."""
     own = (
         entry for _, entry in _iter_blobs(data / BLOBS_DIR) if os.access(entry, os.R_OK | os.W_OK)
     )
     if (first := next(own, None)) is None:
         return True
     try:
-        os.link(first.path, data / "link.trial")
+        os.link(first.path, folder / "link.trial")
     except OSError as error:
         return isinstance(error, FileExistsError) or error.errno in NO_SPACE_ERRNOS
     else:
         return True
     finally:
         with suppress(OSError):
-            (data / "link.trial").unlink()
+            (folder / "link.trial").unlink()
 
 
 def get_bucket_url(data: Path) -> str:

@@ -46,7 +46,12 @@ from hearth.store.backups.damage import (
     is_metadata_intact,
     read_best_key,
 )
-from hearth.store.backups.files import BucketFileBackup, DiskFileBackup, list_blobs
+from hearth.store.backups.files import (
+    BucketFileBackup,
+    DiskFileBackup,
+    ListedFileBackup,
+    list_blobs,
+)
 from hearth.store.backups.log_view import LogView
 from hearth.store.backups.messages import (
     find_corrupt_messages,
@@ -185,13 +190,15 @@ class OnlineBackupWriter:
         self._stopped = threading.Event()
         self._thread = ThreadPoolExecutor(1, "backup")
 
-    async def create(self, directory: str, previous: str | None) -> tuple[BackupManifest, float]:
+    async def create(
+        self, directory: str, previous: str | None, *, only_list_files: bool = False
+    ) -> tuple[BackupManifest, float]:
         target = Path(directory)
         async with self._lock:
             self._raise_if_stopped()
             try:
                 snapshot = await self._open_snapshot()
-                work = partial(self._write_backup, target, snapshot, previous)
+                work = partial(self._write_backup, target, snapshot, previous, only_list_files)
                 manifest = await asyncio.get_running_loop().run_in_executor(self._thread, work)
             except (OSError, StorageError, sqlite3.Error) as error:
                 text = _describe_error(error, target)
@@ -237,7 +244,7 @@ class OnlineBackupWriter:
     # Called in the thread
 
     def _write_backup(
-        self, target: Path, snapshot: StoreSnapshot, previous: str | None
+        self, target: Path, snapshot: StoreSnapshot, previous: str | None, only_list_files: bool
     ) -> BackupManifest:
         """Write the backup, then rename it to `target`. Delete everything on failure."""
         try:
@@ -260,7 +267,7 @@ class OnlineBackupWriter:
             damaged = replaced = ()
             if snapshot.is_log_sound:
                 damaged, replaced = self._verify(path, files, earlier)
-            manifest = self._copy_rest(copier, path, files, snapshot, earlier)
+            manifest = self._copy_rest(copier, path, files, snapshot, earlier, only_list_files)
             manifest = msgspec.structs.replace(
                 manifest, damaged_messages=damaged, replaced_messages=replaced
             )
@@ -305,6 +312,7 @@ class OnlineBackupWriter:
         files: dict[str, FileDigest],
         snapshot: StoreSnapshot,
         previous: Path | None,
+        only_list_files: bool,
     ) -> BackupManifest:
         """Copy the other files. Return the manifest of the backup."""
         files[KEY_FILE] = copier.write([read_best_key(self._data, path)], path / KEY_FILE)
@@ -320,11 +328,12 @@ class OnlineBackupWriter:
         # Nothing changes this copy, so SQLite needs no files next to it.
         sql = sqlite3.connect(f"{(path / METADATA_FILE).absolute().as_uri()}?immutable=1", uri=True)
         try:
-            blobs = (
-                DiskFileBackup(copier, self._scrubber, path, previous, self._wall)
-                if self._bucket is None
-                else BucketFileBackup(self._bucket, self._raise_if_stopped)
-            )
+            if self._bucket is not None:
+                blobs = BucketFileBackup(self._bucket, self._raise_if_stopped)
+            elif only_list_files:
+                blobs = ListedFileBackup(self._scrubber, path)
+            else:
+                blobs = DiskFileBackup(copier, self._scrubber, path, previous, self._wall)
             if is_intact[METADATA_FILE]:
                 names = list_blobs(SqliteConnection(sql), snapshot.recent_blobs)
                 schema = _read_schema(sql)

@@ -134,14 +134,7 @@ def restore(
         raise disk_full_error(data, needed_bytes + reserve_bytes)
     with staging_directory(data) as stage:
         copier = FileCopier(stage, reserve_bytes=reserve_bytes)
-        for name, digest in manifest.files.items():
-            make_private_dirs((stage / name).parent)
-            if not (backup / name).is_file():
-                raise StorageOpenError(f"{backup / name} is missing from the backup.")
-            if copier.copy(backup / name, stage / name) != digest:
-                raise StorageOpenError(
-                    f"{backup / name} is damaged: it does not match the manifest."
-                )
+        copy_stores(copier, backup, stage, manifest)
         manifest = examine_stores(stage, manifest)
         if not without_damaged:
             require_undamaged(manifest)
@@ -165,6 +158,16 @@ def restore(
         manifest.damaged_stores,
         manifest.missing_messages,
     )
+
+
+def copy_stores(copier: FileCopier, backup: Path, stage: Path, manifest: BackupManifest) -> None:
+    """Copy all of a plain backup but its uploads. Raises `StorageOpenError` for a damaged file."""
+    for name, digest in manifest.files.items():
+        make_private_dirs((stage / name).parent)
+        if not (backup / name).is_file():
+            raise StorageOpenError(f"{backup / name} is missing from the backup.")
+        if copier.copy(backup / name, stage / name) != digest:
+            raise StorageOpenError(f"{backup / name} is damaged: it does not match the manifest.")
 
 
 def examine_stores(stage: Path, manifest: BackupManifest) -> BackupManifest:

@@ -20,6 +20,31 @@ from tests.support.integration.self_upgrade import MIGRATION, Machine
 from tests.support.variants import variants
 
 
+async def test_an_operator_restores_a_local_backup(server: Server, browser: Browser) -> None:
+    server.admin_call("add_operator", {"user": "ann"})
+    page = (await WebUser.open(browser, server, "ann", path="/console/overview")).page
+    owner = Owner(page)
+    await owner.press("I back it up another way")
+    await owner.sees("Do other tools back up this server?")
+    await owner.press("I back it up another way")
+    await prove(page)
+    await owner.sees("No alerts.")
+    await navigate(page, "/console/backups")
+    await expect(page.get_by_label("Other tools back up this server")).to_be_checked()
+    await owner.sees("No local backups yet.")
+    await owner.press("Back up now")
+    await owner.sees("Passed")
+    await owner.look("local")
+    await owner.press("Restore a local backup")
+    await expect(page.get_by_label("Private key")).to_be_hidden()
+    await owner.look("local-choice")
+    await owner.press("Fetch and verify")
+    await owner.sees("Operators in the backup: ann.")
+    await owner.press("Restore now")
+    await owner.confirm("Replace all data")
+    await owner.sees("The backup local/")
+
+
 @pytest.mark.parametrize(("axe_width", "workers"), variants((1440, "1"), (390, "2"), (1024, "2")))
 async def test_an_owner_restores_a_lost_server(
     server: Server, browser: Browser, tmp_path: Path, axe_width: int, workers: str

@@ -206,7 +206,7 @@ async def test_a_start_without_the_destination_raises_an_alert_until_it_is_clear
     await wait_until(received.exists)
     assert server.admin_call("delete_alert", {"key": "backup-off"})["found"]
     restart(without)
-    assert "Automatic backups are not configured" in await doctor({})
+    assert "No backup destination is set" in await doctor({})
     assert backup_env.alerts() == {}
 
 

@@ -124,7 +124,7 @@ async def test_backups_begin_at_once_and_open_with_the_shown_key(
     assert "All is well" in hearth(*args, stdin=keys["private_key"]).stdout
     change_settings(server, {"backups.place": None})
     state = await wait_for_state(server, lambda state: not state["machine"]["backups"]["place"])
-    assert (await run_task(server, "backup"))[0]["text"] == "No backup destination is set."
+    assert (await run_task(server, "take_over"))[0]["text"] == "No backup destination is set."
     assert server.admin_call("list_alerts")["alerts"] == []
 
 

@@ -125,7 +125,9 @@ async def test_ninety_days(tmp_path: Path, box: Mailbox, start: str) -> None:
         HEARTH_MAIL_PORT=str(box.port),
         HEARTH_MAIL_TLS="none",
         HEARTH_MAIL_SENDER="hearth@mail.test",
-        # These two jobs start child processes, which makes a daily run too slow for a test.
+        HEARTH_BACKUPS_EXTERNAL="true",  # The destination is on the same disk.
+        # These three jobs start child processes, which makes a daily run too slow for a test.
+        HEARTH_BACKUPS_LOCAL="false",
         HEARTH_STORAGE_COMPACT_HOURS="168",
         **override_constants({"hearth.server.storage.integrity.CHECK_INTERVAL_S": 7 * DAY_S}),
     ).boot(at(days[0], time(18), SERVER_ZONE))

@@ -21,6 +21,7 @@ from hearth.server.backups.destinations import open_repository
 from hearth.server.backups.request import BACKUP_WORK_DIR, SNAPSHOT, BackupRequest
 from hearth.server.backups.verify import verify_backup
 from hearth.store.backups import age
+from hearth.store.backups.sources import EncryptedBackup
 
 START = datetime(2026, 1, 1, 3, tzinfo=UTC)
 NONE_KEPT = {"keep_days": 0, "keep_weeks": 0, "keep_months": 0}
@@ -107,7 +108,9 @@ class BackupEnv:
         async with open_repository(self.settings, self.root) as repository:
             scratch, keys = self.root / "scratch", [self.key]
             return (
-                await verify_backup(repository, name, scratch, self.storage, keys, lambda _: keys)
+                await verify_backup(
+                    EncryptedBackup(repository, name, keys, lambda _: keys), scratch, self.storage
+                )
             ).faults
 
 

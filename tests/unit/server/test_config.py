@@ -158,6 +158,8 @@ TEXTS = {
     "keep_weeks": "2",
     "keep_months": "3",
     "test_days": "0",
+    "local": "False",
+    "external": "True",
     "sftp_key": "/etc/hearth/sftp_ed25519",
     "sftp_password": "correct horse",
     "sftp_host_keys": "SHA256:" + "A" * 43,

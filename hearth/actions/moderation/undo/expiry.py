@@ -48,9 +48,14 @@ async def finish_restores(runtime: Runtime) -> None:
         await _call_per_guild(runtime, handler, actions)
 
 
+async def load_undo_period_s(runtime: Runtime) -> int:
+    """Return the undo period that is in force. A shorter setting first waits for a day."""
+    return max(runtime.settings.keep_deleted_s, await runtime.metadata.cursor(PERIOD_CURSOR))
+
+
 async def erase_expired(runtime: Runtime) -> None:
     """Erase all expired actions with their channels, messages and files."""
-    keep_s = max(runtime.settings.keep_deleted_s, await runtime.metadata.cursor(PERIOD_CURSOR))
+    keep_s = await load_undo_period_s(runtime)
     before = first_id(runtime.expiry_clock.now_ms() - keep_s * 1000)
     while actions := await runtime.metadata.list_expired_actions(
         before, BATCH_SIZE, runtime.jobs.partitions

@@ -21,6 +21,8 @@ class CompactionResult(Struct, kw_only=True):
 class Compactor(Protocol):
     """Rewrites the data files of this machine."""
 
-    async def run(self, *, delete_snapshot: bool = False) -> CompactionResult:
+    async def run(
+        self, *, delete_snapshot: bool = False, delete_backups: bool = False
+    ) -> CompactionResult:
         """Remove everything that was erased before this call."""
         ...

@@ -119,6 +119,12 @@ class AccountQueries(BaseQueries):
         """Return whether anyone can log in."""
         return await self._value("SELECT 1 FROM credentials LIMIT 1") is not None
 
+    async def oldest_account_id(self) -> int | None:
+        """Return the ID of the first person who has signed up here."""
+        return await self._value(
+            "SELECT id FROM users WHERE imported_in IS NULL AND bot = 0 ORDER BY id LIMIT 1"
+        )
+
     async def user_by_skeleton(self, skeleton: str) -> User | None:
         """Return the user whose name has this confusable skeleton (see `usernames.py`)."""
         return await self._one(USERS, "skeleton = ?", skeleton)

@@ -54,7 +54,7 @@ export const consoleCommunities = texts("consoleCommunities", {
   erase: {
     action: "Purge deleted content",
     title: "Purge deleted content in {name}?",
-    text: "Moderators will no longer be able to restore deleted channels, roles and messages.",
+    text: "Moderators will no longer be able to restore deleted channels, roles and messages. Backups keep them until they expire or you delete them.",
     done: "Purged.",
   },
   delete: { action: "Delete community", title: "Delete {name}?", text: "All its channels, messages and files will be permanently deleted for everyone." },

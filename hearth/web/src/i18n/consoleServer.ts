@@ -26,7 +26,7 @@ export const consoleServer = texts("consoleServer", {
     clear: "Dismiss",
     clearTitle: "Dismiss this alert?",
     clearText: "It will be dismissed for all operators, but may return if the problem persists.",
-    noBackups: "Backups aren't set up. If this server's disk fails, everything will be lost.",
+    noBackups: "No backups leave this server. If its disk fails, everything will be lost.",
   },
   remedies: {
     reports: "Review reports",
@@ -107,7 +107,7 @@ export const consoleServer = texts("consoleServer", {
     empty: "No history yet",
   },
   backups: {
-    intro: "Hearth encrypts all data each night, sends it to another disk or machine, and tests a restore each week.",
+    intro: "Hearth backs up all data each night. To survive a disk failure, add a key and a destination on another disk or machine.",
     list: "Your backups",
     next: "The next one starts {time}.",
     running: "A backup is running…",
@@ -120,6 +120,21 @@ export const consoleServer = texts("consoleServer", {
     failed: "Damaged",
     untested: "Not tested",
     incomplete: "Damaged data skipped",
+    local: {
+      list: "Local backups",
+      intro: "Local backups are on this server's disk, and need no key. They last for the undo period, unless the disk runs short of space.",
+      none: "No local backups yet.",
+      delete: {
+        action: "Delete local backups",
+        title: "Delete all local backups?",
+        text: "Do this to erase deleted content for good. Hearth also compacts its data files, and then makes a new backup. You can no longer return to an earlier day with a local backup.",
+      },
+    },
+    external: {
+      action: "I back it up another way",
+      title: "Do other tools back up this server?",
+      text: "Confirm this only if a copy of its data regularly goes to another disk or machine. Hearth then stops asking for a backup destination.",
+    },
     takeOver: {
       action: "Use this destination anyway",
       title: "Use this destination anyway?",
@@ -141,7 +156,7 @@ export const consoleServer = texts("consoleServer", {
       title: "Destination",
       intro: "Write down the destination and its password with your key. You need them if the server is lost.",
       first: "Create a key first. Then choose where backups go.",
-      reset: "Hearth will stop making backups and forget the destination's password. Existing backups are kept.",
+      reset: "Hearth will stop sending backups and forget the destination's password. Existing backups are kept.",
       kind: "Destination type",
       kinds: { folder: "Folder", s3: "S3 bucket", sftp: "SFTP server" },
       hints: {
@@ -236,7 +251,7 @@ export const consoleServer = texts("consoleServer", {
     run: "Run checks",
     data: "Stored data",
     compaction: "Deleted text",
-    compactionIntro: "Rewrites the data files so that no trace of deleted text remains in them. People can keep chatting.",
+    compactionIntro: "Rewrites the data files so that no trace of deleted text remains in them. Backups keep it until they expire. People can keep chatting.",
     compact: "Compact now",
     dataIntro: "Reads every message and file to detect corruption. People can keep chatting.",
     verify: "Verify data",
@@ -251,7 +266,8 @@ export const consoleServer = texts("consoleServer", {
     statsIntro: "Counts everything, and measures the data directory.",
     count: "Count now",
     totals: { users: "People", bots: "Bots", guilds: "Communities", channels: "Channels", messages: "Messages", files: "Files", members: "Memberships", invites: "Invites", bans: "Bans", disk: "Disk space used", damaged: "Damaged files and messages" },
-    disk: { messages: "Message storage", files: "File storage", search: "Search index size", metadata: "Database size", cache: "Cache size", rest: "Other data" },
+    disk: { messages: "Message storage", files: "File storage", search: "Search index size", metadata: "Database size", cache: "Cache size", backups: "Local backups",
+ rest: "Other data" },
     restart: "Restart",
     restartIntro: "A restart also reloads the config file. Hearth first tests that it can start.",
   },

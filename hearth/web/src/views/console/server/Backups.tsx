@@ -1,5 +1,5 @@
 // Backups: their list, their key, place and schedule, and how to restore one.
-import { createSignal, For, type JSX, Show } from "solid-js";
+import { createEffect, createMemo, createSignal, For, type JSX, on, Show } from "solid-js";
 import { consoleCall } from "../../../actions/console/console.ts";
 import { bytes } from "../../../core/time/duration.ts";
 import { stamp } from "../../../core/time/time.ts";
@@ -10,7 +10,7 @@ import { Button } from "../../../ui/Button.tsx";
 import { Choice, Switch } from "../../../ui/Field.tsx";
 import { saveFile } from "../../../parts/shell/saveFile.ts";
 import { attempt } from "../../../ui/toast.tsx";
-import { Buttons, FormDialog, Loaded, Page, Part, Table, Tag } from "../pieces.tsx";
+import { ask, Buttons, FormDialog, Loaded, Page, Part, Table, Tag } from "../pieces.tsx";
 import type { Name, Settings } from "./fields.ts";
 import { ACCESS, type Kind, KINDS } from "./places.ts";
 import { Restore } from "./Restore.tsx";
@@ -22,12 +22,26 @@ const text = consoleServer.backups;
 
 const KEY_FILE = "hearth-backups.key";
 
+const RETENTION: Name[] = ["backups.test_days", "backups.keep_days", "backups.keep_weeks", "backups.keep_months"];
+
 const kindOf = (settings: Settings): Kind => KINDS.find((kind) => String(settings["backups.place"].value).startsWith(`${kind}://`)) ?? "folder";
 const hasKey = (settings: Settings) => (settings["backups.public_keys"].value as string[]).length > 0;
+
+const hasList = ({ machine: { backups } }: ServerState) => Boolean(backups.place || backups.makes_local || backups.local?.length);
 
 export default function Backups(): JSX.Element {
   const server = createServer();
   const settings = createSettings(server.reload);
+  const canRestore = (now: Settings) => Boolean(now["backups.place"].value || server.value()?.machine.backups.local?.length);
+  const scheduleNames = (now: Settings): Name[] => [
+    "backups.at",
+    ...(now["backups.place"].value ? RETENTION : []),
+    // The alert's button turns this on, and the form is the way back.
+    ...(now["backups.external"].stored ? (["backups.external"] as const) : []),
+  ];
+  // That button changes a setting outside of this page's forms.
+  const isExternal = createMemo(() => server.value()?.machine.backups.external);
+  createEffect(on(isExternal, (now, before) => now && before === false && void settings.reload()));
   const restore = (now: () => Settings) => (
     <Show when={server.value()}>{(state) => <Restore server={server} state={state()} command={restoreCommand(now())} fixed={now()["backups.place"].fixed} />}</Show>
   );
@@ -35,7 +49,7 @@ export default function Backups(): JSX.Element {
     <Page title={consoleFrame.names.backups} intro={text.intro}>
       <Loaded call={server}>
         {(state) => (
-          <Show when={state().machine.backups.place}>
+          <Show when={hasList(state())}>
             <List server={server} state={state()} />
           </Show>
         )}
@@ -44,14 +58,13 @@ export default function Backups(): JSX.Element {
         <Loaded call={settings}>
           {(now) => (
             <>
-              <Show when={now()["backups.place"].value}>{restore(now)}</Show>
+              <Show when={canRestore(now())}>{restore(now)}</Show>
               <Key settings={settings} now={now()} />
               <Show when={hasKey(now())} fallback={<Part title={text.place.title} intro={text.place.first} />}>
                 <Place settings={settings} now={now()} />
               </Show>
-              <Show when={now()["backups.place"].value} fallback={restore(now)}>
-                <SettingsForm settings={settings} title={text.schedule} names={["backups.at", "backups.test_days", "backups.keep_days", "backups.keep_weeks", "backups.keep_months"]} />
-              </Show>
+              <Show when={!canRestore(now())}>{restore(now)}</Show>
+              <SettingsForm settings={settings} title={text.schedule} names={scheduleNames(now())} />
             </>
           )}
         </Loaded>
@@ -62,6 +75,7 @@ export default function Backups(): JSX.Element {
 
 function List(props: { server: Server; state: ServerState }): JSX.Element {
   const backups = () => props.state.machine.backups;
+  const local = () => backups().local ?? [];
   const intro = () => {
     const { running, next_at } = backups();
     return running ? text.running : next_at && text.next({ time: moment(next_at) });
@@ -85,30 +99,51 @@ function List(props: { server: Server; state: ServerState }): JSX.Element {
         title={text.list}
         intro={intro()}
         actions={
-          <>
+          <Show when={backups().place ?? backups().makes_local}>
             <TaskButton server={props.server} name="backup" primary={!props.state.alerts.some(needsTakeOver)}>
               {consoleServer.remedies.backup}
             </TaskButton>
-            <TaskButton server={props.server} name="backup_test">
-              {consoleServer.remedies.backupTest}
-            </TaskButton>
-          </>
+            <Show when={backups().place}>
+              <TaskButton server={props.server} name="backup_test">
+                {consoleServer.remedies.backupTest}
+              </TaskButton>
+            </Show>
+          </Show>
         }
       >
-        <TaskResult server={props.server} names={["backup", "backup_test", "take_over"]} verdict />
-        <Table
-          label={text.list}
-          rows={[...backups().kept].reverse()}
-          nothing={text.none}
-          columns={[
-            { title: text.made, cell: (one) => stamp(Date.parse(one.made_at), today()) },
-            { title: text.name, cell: (one) => one.name },
-            { title: text.result, cell: result },
-            { title: text.size, number: true, cell: (one) => bytes(one.archive.size + one.file_bytes) },
-          ]}
-        />
+        <TaskResult server={props.server} names={["backup", "backup_test", "take_over", "delete_backups"]} verdict />
+        <Show when={backups().place}>
+          <BackupTable label={text.list} rows={backups().kept} nothing={text.none} size={(one) => one.archive.size + one.file_bytes} />
+        </Show>
+        <Show when={backups().makes_local || local().length}>
+          <p class="soft">{text.local.intro}</p>
+          <BackupTable label={text.local.list} rows={local()} nothing={text.local.none} size={(one) => one.archive.size} />
+        </Show>
+        <Show when={local().length}>
+          <Buttons>
+            <Button kind="quiet" onClick={() => ask({ ...text.local.delete, run: () => props.server.start("delete_backups") })}>
+              {text.local.delete.action}
+            </Button>
+          </Buttons>
+        </Show>
       </Part>
     </>
+  );
+}
+
+function BackupTable(props: { label: string; rows: Backup[]; nothing: string; size: (backup: Backup) => number }): JSX.Element {
+  return (
+    <Table
+      label={props.label}
+      rows={[...props.rows].reverse()}
+      nothing={props.nothing}
+      columns={[
+        { title: text.made, cell: (one) => stamp(Date.parse(one.made_at), today()) },
+        { title: text.name, cell: (one) => one.name },
+        { title: text.result, cell: result },
+        { title: text.size, number: true, cell: (one) => bytes(props.size(one)) },
+      ]}
+    />
   );
 }
 

@@ -11,7 +11,7 @@ import { moment, RestartButton, TaskButton, TaskResult } from "./tasks.tsx";
 const text = consoleServer.checks;
 
 const COUNTED = ["users", "bots", "guilds", "members", "channels", "messages", "files", "invites", "bans"] as const;
-const PARTS = ["messages", "files", "search", "metadata", "cache", "other"] as const;
+const PARTS = ["messages", "files", "search", "metadata", "cache", "backups", "other"] as const;
 
 interface Stats {
   totals: Record<Exclude<(typeof COUNTED)[number], "messages">, number>;

@@ -10,8 +10,8 @@ import { createCall, Loaded, Page, Part } from "../pieces.tsx";
 import { Graph } from "./Graph.tsx";
 import { Nodes } from "./Nodes.tsx";
 import styles from "./server.module.css";
-import { createServer, keepLoading } from "./state.ts";
-import { Alert, moment, Notice, RemedyButton, RestartNotice } from "./tasks.tsx";
+import { createServer, keepLoading, type ServerState } from "./state.ts";
+import { Alert, ExternalButton, OFFSITE_ALERT, moment, Notice, RemedyButton, RestartNotice } from "./tasks.tsx";
 
 const text = consoleServer.overview;
 
@@ -55,6 +55,9 @@ const MACHINE: Figure[] = [
   { name: "lag", of: (one) => one.lag_ms, write: milliseconds, least: 100 },
 ];
 
+/** Whether backups go to a destination, or other tools make them. */
+const hasBackups = ({ machine }: ServerState) => Boolean(machine.backups.place ?? machine.backups.external);
+
 export default function Overview(): JSX.Element {
   const server = createServer();
   const [span, setSpan] = createSignal<(typeof SPANS)[number]>("hour");
@@ -71,12 +74,19 @@ export default function Overview(): JSX.Element {
           <section class={styles.stack} aria-label={consoleServer.alerts.title}>
             <For each={state().alerts}>{(alert) => <Alert server={server} alert={alert} />}</For>
             <RestartNotice server={server} />
-            <Show when={!state().machine.backups.place && !state().alerts.some((one) => one.key === "backup-off")}>
-              <Notice actions={<RemedyButton server={server} remedy={{ words: "setUp", page: "backups" }} />}>
+            <Show when={!hasBackups(state()) && !state().alerts.some((one) => one.key === "backup-off" || one.key === OFFSITE_ALERT)}>
+              <Notice
+                actions={
+                  <>
+                    <RemedyButton server={server} remedy={{ words: "setUp", page: "backups" }} />
+                    <ExternalButton server={server} />
+                  </>
+                }
+              >
                 <p>{consoleServer.alerts.noBackups}</p>
               </Notice>
             </Show>
-            <Show when={state().machine.backups.place && !state().alerts.length}>
+            <Show when={hasBackups(state()) && !state().alerts.length}>
               <p class={styles.calm}>
                 <Icon name="check" size={18} /> {consoleServer.alerts.none}
               </p>

@@ -40,6 +40,8 @@ interface Choosing {
   step: "test_key" | "prepare";
   found: Backup[];
   place: Place;
+  /** Whether the backups are local ones, which need no key. */
+  isLocal?: boolean;
 }
 
 /** Start a step, and wait for its end or for `waitMs`. Return its value, or throw its problem. `isCancelled` ends the step. */
@@ -65,6 +67,7 @@ export function Restore(props: { server: Server; state: ServerState; command: st
   const [finding, setFinding] = createSignal<Choosing["step"]>();
   const recovery = () => props.state.machine.recovery;
   const hasPlace = () => props.state.machine.backups.place !== null;
+  const local = () => props.state.machine.backups.local ?? [];
   const isFetching = () => [props.state.tasks.test_key, props.state.tasks.prepare].some((task) => task?.ended_at === null);
   const isRestoring = () => props.state.tasks.restore?.ended_at === null;
   createEffect(() => restoringIs(isRestoring()));
@@ -95,7 +98,7 @@ export function Restore(props: { server: Server; state: ServerState; command: st
     void attempt(async () => setChoosing({ step, found: await find({}), place: {} })).then(() => setFinding(undefined));
   };
   return (
-    <Part title={text.title} intro={recovery().obstacle ? undefined : hasPlace() ? text.intro : text.introNew}>
+    <Part title={text.title} intro={recovery().obstacle ? undefined : hasPlace() ? text.intro : local().length ? text.introLocal : text.introNew}>
       <Buttons>
         <Show when={hasPlace()}>
           <Button icon="key" disabled={isRestoring()} busy={finding() === "test_key"} onClick={() => choose("test_key")}>
@@ -105,6 +108,11 @@ export function Restore(props: { server: Server; state: ServerState; command: st
         <Show when={hasPlace() && !recovery().obstacle}>
           <Button disabled={isRestoring()} busy={finding() === "prepare"} onClick={() => choose("prepare")}>
             {text.restore}
+          </Button>
+        </Show>
+        <Show when={local().length && !recovery().obstacle}>
+          <Button disabled={isRestoring()} onClick={() => setChoosing({ step: "prepare", found: local(), place: {}, isLocal: true })}>
+            {text.restoreLocal}
           </Button>
         </Show>
         <Show when={!props.fixed && !recovery().obstacle}>
@@ -130,6 +138,10 @@ export function Restore(props: { server: Server; state: ServerState; command: st
         {(obstacle) => (
           <>
             <Said text={obstacle()} />
+            <Show when={local().length}>
+              <p>{text.localSteps}</p>
+              <Command text="hearth backups restore --newer OLD_FOLDER --data FOLDER" />
+            </Show>
             <ol class={styles.steps}>
               <li>{backups.restore.install}</li>
               <li>
@@ -188,12 +200,12 @@ function PlaceDialog(props: { hasPlace: boolean; run: (place: Place) => Promise<
 }
 
 function KeyDialog(props: { server: Server; choosing: Choosing; onStarted: () => void; onClose: () => void }): JSX.Element {
-  const { step, found, place } = props.choosing;
+  const { step, found, place, isLocal } = props.choosing;
   const options = found.map((one): [string, string] => [one.name, stamp(Date.parse(one.made_at), today()) + (one.faults.length || one.archive_damaged ? ` (${backups.failed})` : "")]).reverse();
   const [backup, setBackup] = createSignal(options[0]?.[0] ?? "");
   const [key, setKey] = createSignal("");
   let input!: HTMLInputElement;
-  let field!: HTMLInputElement;
+  let field: HTMLInputElement | undefined;
   const [running, setRunning] = createSignal(false);
   let closed = false;
   const start = async () => {
@@ -204,7 +216,7 @@ function KeyDialog(props: { server: Server; choosing: Choosing; onStarted: () =>
       await server.reload();
       props.onStarted();
     } catch (error) {
-      field.focus();
+      field?.focus();
       throw error;
     } finally {
       setRunning(false);
@@ -222,22 +234,24 @@ function KeyDialog(props: { server: Server; choosing: Choosing; onStarted: () =>
   };
   return (
     <FormDialog
-      title={step === "prepare" ? text.restore : text.test}
-      intro={text.key.intro}
+      title={isLocal ? text.restoreLocal : step === "prepare" ? text.restore : text.test}
+      intro={isLocal ? text.introLocal : text.key.intro}
       action={step === "prepare" ? text.key.fetch : text.key.test}
-      waiting={!key().trim()}
+      waiting={!isLocal && !key().trim()}
       run={start}
       onClose={close}
     >
       <SelectField label={text.key.backup} value={backup()} options={options} onChange={(event) => setBackup(event.currentTarget.value)} />
+      <Show when={!isLocal}>
       {/* No password field: browsers would offer to store the key as the account's password. */}
       <div class={styles.masked}>
-        <TextField ref={field} label={text.key.label} hint={text.key.hint} autofocus autocomplete="off" autocapitalize="off" spellcheck={false} maxLength={KEY_BYTES} value={key()} onInput={(event) => setKey(event.currentTarget.value)} />
+        <TextField ref={(element) => (field = element)} label={text.key.label} hint={text.key.hint} autofocus autocomplete="off" autocapitalize="off" spellcheck={false} maxLength={KEY_BYTES} value={key()} onInput={(event) => setKey(event.currentTarget.value)} />
       </div>
       <Buttons>
         <input ref={input} class="unseen" type="file" tabindex="-1" aria-label={text.key.file} onChange={() => void attempt(read)} />
         <Button onClick={() => input.click()}>{text.key.file}</Button>
       </Buttons>
+      </Show>
       <p role="status" classList={{ unseen: !running() }}>
         {running() ? text.steps[step].running : ""}
       </p>

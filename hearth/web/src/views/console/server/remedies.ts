@@ -31,6 +31,8 @@ const OF_ALERT: Record<string, Remedy[]> = {
   "backup-place": [{ words: "backup", task: "backup" }, backups],
   "backup-gap": [checks, backups],
   "backup-off": [{ words: "setUp", page: "backups" }],
+  "backup-local": [backups, { words: "storage", page: "storage" }],
+  "backup-offsite": [{ words: "setUp", page: "backups" }],
   "certificate": [
     { words: "renew", task: "renew", when: (state) => state.machine.certificate.renews_at !== null },
     { words: "certificate", page: "certificate" },

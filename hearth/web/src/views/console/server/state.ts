@@ -7,7 +7,7 @@ import type { ServerAlert, TakeOver } from "../../../store/console/serverAlerts.
 import { say } from "../../../ui/toast.tsx";
 import { type Call, createCall } from "../calls.ts";
 
-export type TaskName = "doctor" | "voice" | "mail" | "renew" | "look" | "upgrade" | "restart" | "check" | "compact" | "search" | "stats" | "backup" | "backup_test" | "take_over";
+export type TaskName = "doctor" | "voice" | "mail" | "renew" | "look" | "upgrade" | "restart" | "check" | "compact" | "search" | "stats" | "backup" | "backup_test" | "take_over" | "delete_backups";
 
 /** The steps of restores and rollbacks. They are tasks too. */
 export type Step = "find" | "test_key" | "prepare" | "restore" | "discard" | "rollback" | "delete_kept";
@@ -65,7 +65,7 @@ export interface ServerState {
     cluster: boolean;
     /** Settings that count from the next start on. */
     waiting: string[];
-    backups: { place: string | null; running: boolean; next_at: string | null; kept: Backup[] };
+    backups: { place: string | null; running: boolean; next_at: string | null; kept: Backup[]; local?: Backup[]; makes_local?: boolean; external?: boolean };
     certificate: {
       source: "none" | "files" | "acme" | "own";
       origin: string;

@@ -172,6 +172,23 @@ export const TakeOverButton = (props: { server: Server; alert: ServerAlert }): J
   </TaskButton>
 );
 
+/** The key of the alert that no backup has left the server's disk. */
+export const OFFSITE_ALERT = "backup-offsite";
+
+/** Ends the alert about the server's disk, because other tools make the backups. */
+export function ExternalButton(props: { server: Server }): JSX.Element {
+  const run = async () => {
+    await consoleCall("change_server_settings", { values: { "backups.external": true } });
+    await consoleCall("delete_alert", { key: OFFSITE_ALERT });
+    await props.server.reload();
+  };
+  return (
+    <Button kind="quiet" onClick={() => ask({ ...text.backups.external, harmless: true, run })}>
+      {text.backups.external.action}
+    </Button>
+  );
+}
+
 /** An alert with its remedies. `actions` replace them on the page that has them all. */
 export function Alert(props: { server: Server; alert: ServerAlert; actions?: JSX.Element }): JSX.Element {
   const remedies = () => {
@@ -202,9 +219,12 @@ export function Alert(props: { server: Server; alert: ServerAlert; actions?: JSX
               <TakeOverButton server={props.server} alert={props.alert} />
             </Show>
           </Show>
-          <Button kind="quiet" onClick={clear}>
-            {text.alerts.clear}
-          </Button>
+          {/* That alert would return at once if it were only dismissed. */}
+          <Show when={props.alert.key !== OFFSITE_ALERT} fallback={<ExternalButton server={props.server} />}>
+            <Button kind="quiet" onClick={clear}>
+              {text.alerts.clear}
+            </Button>
+          </Show>
         </>
       }
     >
