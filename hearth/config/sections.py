@@ -425,7 +425,7 @@ class StorageConfig(Struct, frozen=True, kw_only=True):
     ] = 256 << 20
     """Free space to keep on the disk of the data directory. If less is left, new messages and edits
     are refused with status 503. Reading and deleting still work, so that users can free space.
-    Uploads, exports and imports stop earlier, by 1 GiB or 5% of the disk, whichever is less.
+    Uploads, exports and imports stop earlier, when the `disk-low` alert is raised.
     """
 
     search_bytes: Annotated[

@@ -129,3 +129,14 @@ def test_default_sounds_are_short_files_that_are_not_silent() -> None:
         with wave.open(io.BytesIO(render_default_sound(id))) as file:
             assert 0.3 < file.getnframes() / file.getframerate() < 2
             assert any(file.readframes(1000))
+
+
+async def test_a_sound_loses_its_location(app: AppHarness) -> None:
+    place = b"+12.3456+065.4321/"
+    data = wav(1) + b"ICMT" + len(place).to_bytes(4, "little") + place
+    created = await app.call(CREATE, ANN, {"name": "honk", "sound": data_uri(data)}, guild_id=GUILD)
+    sound = Sound(id=int(created["sound_id"]), guild_id=GUILD, name="honk", volume_ppm=0)
+    asset = await app.leader.metadata.asset(sound.path)
+    assert asset is not None
+    stored = b"".join([chunk async for chunk in app.leader.blobs.read(asset.blob)])
+    assert stored == data.replace(place, b"+00.0000+000.0000/")

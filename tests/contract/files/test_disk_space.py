@@ -1,10 +1,12 @@
 """Files leave room for messages, and are never stored while their disk is missing."""
 
 import asyncio
+import hashlib
 import shutil
 from pathlib import Path
 
 import pytest
+from aiohttp.test_utils import make_mocked_request
 
 from hearth.actions.messages.files.assets import store_blob
 from hearth.commands.doctor.resources import check_disk
@@ -14,6 +16,7 @@ from hearth.core.errors import ApiError
 from hearth.core.messages.files.assets import Asset
 from hearth.core.operator.disk_space import low_space_threshold
 from hearth.core.ports.errors import StorageFullError, StorageOpenError
+from hearth.net.rest.files import FileRoutes
 from hearth.runtime.disk_space import file_reserve_bytes, max_user_bytes
 from hearth.server.bootstrap import open_runtime
 from hearth.server.operator.alerts import DISK_MISSING_ALERT, check_files_disk
@@ -134,3 +137,15 @@ async def test_nothing_is_stored_while_the_disk_is_gone(tmp_path: Path) -> None:
         await store_blob(runtime, b"new")
         await check_files_disk(runtime)
         assert not runtime.alerts.active()
+
+
+async def test_an_image_is_served_at_full_size_without_room_for_a_copy(tmp_path: Path) -> None:
+    image = still()
+    await start(tmp_path, image)
+    asset = Asset(path="a", hash=None, blob=hashlib.sha256(image).digest(), type="png")
+    storage = StorageConfig(reserve_bytes=1 << 45)
+    async with open_runtime(Config(server=ServerConfig(data=tmp_path), storage=storage)) as runtime:
+        request = make_mocked_request("HEAD", "/cdn/a.webp?size=16")
+        response = await FileRoutes(runtime)._serve_image(request, asset, "webp")
+    assert (response.status, response.content_type) == (200, "image/png")
+    assert response.content_length == len(image)

@@ -45,7 +45,7 @@ def id3_end(data: FileData, start: int) -> int:
 
 
 def id3_edits(data: FileData, start: int) -> Iterator[Edit]:
-    """Clean an ID3v2 tag. What is removed becomes padding."""
+    """Clean an ID3v2 tag. Padding takes the place of removed frames."""
     end = id3_end(data, start)
     if end == start:
         return
