@@ -29,7 +29,7 @@ from hearth.core.imports.claims.models import ANONYMIZED, ERASED
 from hearth.core.messages.dms.events import DmChannelUpdate
 from hearth.core.messages.erasure.models import Erasure
 from hearth.core.operations import OPERATIONS, SYSTEM, Principal, operation
-from hearth.core.users.auth.access import Trigger
+from hearth.core.users.auth.access import Access, Trigger
 from hearth.core.users.auth.models import (
     ACTIVE,
     DELETED,
@@ -241,7 +241,8 @@ async def _delete_account(scope: Scope, *, keep_one: bool, by_operator: bool) ->
     marked = [
         replace(await _get_account(runtime, account_id), disabled=DELETED) for account_id in deleted
     ]
-    plan = await plan_revocation(scope, Trigger.DELETION)
+    # Only the user's own webhook URLs end. `_revoke_paused` decides about the webhooks.
+    plan = await plan_revocation(scope, Trigger.DELETION, spared=[Access.WEBHOOK])
     # The rest waits for the account's row to go, but nobody must get in until then.
     bot_tokens = [token for bot_id in bots for token in await runtime.metadata.user_tokens(bot_id)]
     plan.delete += [Credential(user_id=user_id, password_hash=""), *bot_tokens]

@@ -1,7 +1,13 @@
 // Registration and password reset. Both use up a link, so a retry after a lost response logs in instead.
 import { request } from "../../api/client.ts";
 import { Refusal } from "../../core/api/refusal.ts";
-import type { PasskeyAccountObject, PasskeyAnswer, ResetLinkStatusObject, ResetObject, WaysInObject } from "../../core/api/schema.ts";
+import type {
+  PasskeyAccountObject,
+  PasskeyAnswer,
+  ResetLinkStatusObject,
+  ResetObject,
+  WaysInObject,
+} from "../../core/api/schema.ts";
 import { signIn } from "../../i18n/signIn.ts";
 import { setSecured } from "../../store/users/secured.ts";
 import { confirmAttempt, sendOnce, unconfirmed } from "../shell/once.ts";
