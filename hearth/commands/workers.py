@@ -42,7 +42,7 @@ def serve_with_workers(
     from hearth.net.rest.static import preload_assets
     from hearth.server.run import run, serve
     from hearth.server.upgrades.dry_run import check_start
-    from hearth.server.upgrades.restart import TAKES_SIGNALS, TAKES_SOCKETS
+    from hearth.server.upgrades.restart import DRY_RUN_OUTPUT
     from hearth.server.workers.reexec import TopologyChangedError, is_dry_run, read_handover
     from hearth.server.workers.worker import serve_worker
     from hearth.store.metadata.backends import import_postgres
@@ -55,8 +55,7 @@ def serve_with_workers(
         ) from None
     if is_dry_run():
         check_start(config, is_cold_start=handoff is None)
-        click.echo(TAKES_SOCKETS)
-        click.echo(TAKES_SIGNALS)
+        click.echo(DRY_RUN_OUTPUT)
         return 0
 
     preload_assets()

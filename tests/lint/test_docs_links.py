@@ -12,8 +12,6 @@ from tests.support.paths import ROOT
 DOCS = ROOT / "docs"
 PAGES = sorted([*ROOT.glob("*.md"), *DOCS.rglob("*.md")])
 SITE = tomllib.loads((ROOT / "zensical.toml").read_text())["project"]
-PRINTED_FILE = Path(__file__).with_name("printed_links.txt")
-PRINTED = [line for line in PRINTED_FILE.read_text().splitlines() if not line.startswith("#")]
 
 
 def text_of(page: Path) -> str:
@@ -50,25 +48,14 @@ def test_link_targets_exist() -> None:
     assert not broken, "\n".join(broken)
 
 
-def test_links_that_any_version_prints_still_work() -> None:
-    redirects = SITE["plugins"]["redirects"]["redirect_maps"]
-
-    def works(link: str) -> bool:
-        same_urls = link, link.replace(".md", "/index.md")
-        return any(resolves(DOCS / "index.md", redirects.get(url, url)) for url in same_urls)
-
-    broken = [link for link in PRINTED if not works(link)]
-    assert not broken, "restore these, or redirect them in zensical.toml"
-
-
-def test_printed_links_are_recorded() -> None:
+def test_printed_links_work() -> None:
     sources = [*ROOT.glob("hearth/[!w]*/**/*.py"), *ROOT.glob("hearth/web/src/**/*.ts*")]
     sources += [ROOT / "config.example.toml", *ROOT.glob("packaging/*.*")]
     text = " ".join([*(path.read_text() for path in sources), *find_notes(0)])
     # The console's table of remedies leaves out the folder.
     found = re.findall(r'(?:docs/|"(?=[a-z/-]+\.md#))([a-z/-]+\.md(?:#[\w-]+)?)', text)
-    unrecorded = {link for link in found if not link.startswith("develop/")} - {*PRINTED}
-    assert not unrecorded, f"add these to {PRINTED_FILE.name}"
+    assert found
+    assert not {link for link in found if not resolves(DOCS / "index.md", link)}
 
 
 def shown(nav: list[Any]) -> Iterator[str]:

@@ -12,8 +12,7 @@ from posixpath import normpath
 NOTES: dict[int, tuple[str, ...]] = {
     77: (
         "Version 0.1.0 printed no upgrade notes. If you have upgraded this server before, read the"
-        " [notes of the older formats](upgrade-notes.md) once. One of them keeps secret upload URLs"
-        " out of nginx's logs.",
+        " [notes of the older formats](upgrade-notes.md) once.",
     ),
     76: (
         "With Cassandra, resolve an `other-copy` alert before you upgrade, with"
@@ -22,9 +21,6 @@ NOTES: dict[int, tuple[str, ...]] = {
         " checks this before it installs, if its config file or shell has the storage settings.",
     ),
     73: (
-        "An earlier nginx configuration logs secret upload URLs. Add `/upload/` to the location"
-        " that turns logging off, as the [current configuration](../install/reverse-proxy.md)"
-        " does.",
         "If you skipped the setup page, the container image now [listens on the container's"
         " address](../install/docker.md#ports). To keep it on loopback, set"
         " `HEARTH_HTTP_LISTEN=127.0.0.1:8080`.",
@@ -34,8 +30,6 @@ NOTES: dict[int, tuple[str, ...]] = {
         " reports a removal, as Keycloak does. Users of [other"
         " providers](../operate/sso-providers.md) get `grace_hours`, unless you set"
         ' `rejected_token = "lock"`.',
-        "The old version may close its ports for this restart, so clients are refused briefly"
-        " before they resume.",
         "SIGHUP restarts a single process that has no terminal, where it used to kill it.",
     ),
     66: (
@@ -43,11 +37,6 @@ NOTES: dict[int, tuple[str, ...]] = {
         " Polish or Japanese. An English account's emails and notifications switch once, when its"
         " owner next opens the client in another language. Settings → Appearance changes them"
         " back.",
-        "With workers, reload right after you install. Old workers get no presences from a new"
-        " leader, and their sessions catch up when they move to a new worker.",
-        "In a cluster, restart the nodes without the `jobs` role together with the last old"
-        " leader. Next to a new leader, they would send incomplete member lists at login, and"
-        " share no presences with upgraded nodes.",
         "With Cassandra, the first start adds the table `snapshots`, so it needs the `CREATE`"
         " permission.",
         "With Cassandra, the search index is split into `search/` in the background, or discarded"
@@ -73,16 +62,10 @@ NOTES: dict[int, tuple[str, ...]] = {
         " alert](../operate/deletion.md#wrong-clocks-and-downtime).",
         "Check the log for warnings about settings. Paths now expand `~` and `$NAME`, unless they"
         " exist as written.",
-        "In a cluster, upgrade every node before you exempt a channel from a retention rule,"
-        " because older nodes ignore exemptions.",
     ),
     59: (
         "`hearth doctor` labels warnings `warn` instead of `look`. Review scripts that read its"
         " output.",
-    ),
-    58: (
-        "In a cluster, upgrade every node before you [require end-to-end"
-        " encryption](../install/voice.md#end-to-end-encryption) in a voice channel.",
     ),
     55: (
         "With Cassandra, the first start [converts the"
@@ -94,10 +77,6 @@ NOTES: dict[int, tuple[str, ...]] = {
         " carries all events, so it needs more memory, and its outage stops writes. Extend a"
         " restrictive ACL first, or the nodes refuse to start. Login and quota counters reset"
         " once.",
-        "`hearth cluster` prints partitions and load instead of votes, and calls the former owner"
-        " the coordinator.",
-        "Bursts of history requests wait up to 20 ms while messages are being stored, so that"
-        " sending stays fast.",
     ),
     54: (
         "Logger names have changed, as has the wording of many log messages and of CLI output."

@@ -26,11 +26,8 @@ RESTART_SIGNAL = signal.SIGUSR2
 RECOVERY_SIGNAL = signal.SIGUSR1
 """Stops all workers, runs `apply_recovery`, and restarts. Without a plan, it only restarts."""
 
-TAKES_SOCKETS = "takes-sockets"
-"""A line that a dry run prints. Versions that don't would find their own ports in use."""
-
-TAKES_SIGNALS = "takes-signals"
-"""A line that a dry run prints. Versions that don't would never unblock their signals."""
+DRY_RUN_OUTPUT = "takes-sockets\ntakes-signals"
+"""Tells a running 0.2.0 that it can hand both over to this version."""
 
 QUEUED_NOTICE = "An earlier reload is still moving clients. The server restarts when it has ended."
 
@@ -64,16 +61,14 @@ def install_handlers(stopping: asyncio.Event, stop: Callable[[], None], *, is_wo
     def on_preflight_done(preflight: "asyncio.Future[tuple[str, str | None]]") -> None:
         if stopping.is_set():
             return
-        output, error = preflight.result()
+        _, error = preflight.result()
         if error is not None:
             logger.error("server not restarted reason=%s", error)
             return
         stop()
         _restart_requested.set()
-        if TAKES_SOCKETS in output.splitlines():
-            kept_sockets.keep()
-        if TAKES_SIGNALS in output.splitlines():
-            _successor_takes_signals.set()
+        kept_sockets.keep()
+        _successor_takes_signals.set()
 
     def recover() -> None:
         if is_worker:

@@ -142,16 +142,6 @@ def test_a_kept_socket_makes_way_for_another_host_on_its_port(
     assert kept_sockets.unclaimed() == []
 
 
-async def test_a_version_that_takes_no_sockets_can_bind(server: Restartable) -> None:
-    server.configure(f"{HOST}:{reserve_port()}")
-    server.start().install(
-        "from hearth.server.upgrades import restart\n"
-        "restart.TAKES_SOCKETS, restart.kept_sockets.receive = '', lambda: None"
-    )
-    await server.restart()
-    assert ask((HOST, server.port)).startswith(OK)
-
-
 async def test_no_command_takes_the_data_during_a_restart(server: Restartable) -> None:
     server.configure(f"{HOST}:{reserve_port()}")
     server.start().install(

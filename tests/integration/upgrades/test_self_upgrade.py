@@ -227,7 +227,7 @@ def test_the_last_release_installs_this_version(machine: Machine) -> None:
 
 # Upgrade notes
 
-OLDER_NOTE, NEWER_NOTE = "Certificate orders use", "An earlier nginx configuration"
+OLDER_NOTE, NEWER_NOTE = "Certificate orders use", "If you skipped the setup page"
 """The beginnings of notes for the formats 53 and 73."""
 
 
@@ -236,7 +236,7 @@ def test_an_upgrade_prints_the_notes_above_the_format_of_the_data(machine: Machi
     output = good(machine.run("upgrade", machine.release("9.0.0", MIGRATION)))
     assert "The data has format 53, and will be migrated to format 9999." in output
     assert (OLDER_NOTE in output, NEWER_NOTE in output) == (False, True)
-    assert "(docs/install/reverse-proxy.md)" in output
+    assert "(docs/install/docker.md#ports)" in output
 
 
 def test_the_log_and_the_console_have_the_notes_of_the_last_migration(tmp_path: Path) -> None:
