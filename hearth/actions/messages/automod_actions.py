@@ -18,6 +18,7 @@ from hearth.core.guilds.audit_log_access import with_entry_channel
 from hearth.core.guilds.channels import Channel, ChannelType
 from hearth.core.guilds.events import AuditLogEntryCreate, GuildMemberUpdate
 from hearth.core.guilds.members import Member
+from hearth.core.guilds.readers import has_other_readers
 from hearth.core.messages.events import MessageCreate
 from hearth.core.messages.log import EntryKind, LogEntry
 from hearth.core.messages.models import Message, MessageType
@@ -251,10 +252,11 @@ def _audit_entry(
 async def _post_alert(scope: GuildScope, pending: PendingAction) -> int:
     """Post an alert and return its ID. As on Discord, the offender is its author."""
     violation, action, location = pending.violation, pending.action, pending.location
-    if action.channel_id not in scope.snapshot.channels:
+    alert_channel = scope.snapshot.channels.get(action.channel_id or 0)
+    if alert_channel is None:
         raise LookupError("The channel for its alerts was deleted.")
     rule, match = violation.rule, violation.match
-    quoted = location is None or _can_quote(scope, rule, location)
+    quoted = location is None or _can_quote(scope, rule, location, alert_channel)
     timeout = rule.find_action(ActionType.TIMEOUT)
     blocks_interaction = rule.find_action(ActionType.BLOCK_INTERACTION) is not None
     fields: dict[str, object] = {
@@ -289,7 +291,7 @@ async def _post_alert(scope: GuildScope, pending: PendingAction) -> int:
     }
     draft = Message(
         id=pending.audit_id,
-        channel_id=action.channel_id or 0,
+        channel_id=alert_channel.id,
         author_id=pending.user_id,
         type=MessageType.AUTO_MODERATION_ACTION,
         content="",
@@ -306,10 +308,13 @@ async def _post_alert(scope: GuildScope, pending: PendingAction) -> int:
     return message.id
 
 
-def _can_quote(scope: GuildScope, rule: AutomodRule, location: ViolationLocation) -> bool:
+def _can_quote(
+    scope: GuildScope, rule: AutomodRule, location: ViolationLocation, alert_channel: Channel
+) -> bool:
     """Return whether an alert may quote the text and its location.
 
-    A rule must never leak a private thread, or a channel that its editor cannot read.
+    A rule must never leak a private thread, or a channel that its editor or a reader of its
+    alerts cannot read.
     """
     if location.channel is None:
         return True
@@ -317,7 +322,9 @@ def _can_quote(scope: GuildScope, rule: AutomodRule, location: ViolationLocation
     roleless = Member(guild_id=rule.guild_id, user_id=0, joined_at_ms=0)
     editor = snapshot.members.get(rule.editor_id, roleless)
     bits = resolve_permissions(snapshot, editor, location.channel, scope.runtime.wall_ms())
-    return not location.is_private and has_message_access(snapshot, editor, location.channel, bits)
+    if location.is_private or not has_message_access(snapshot, editor, location.channel, bits):
+        return False
+    return not has_other_readers(snapshot, alert_channel, source=location.channel)
 
 
 # Timeouts

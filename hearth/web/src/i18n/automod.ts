@@ -49,7 +49,7 @@ export const automod = texts("automod", {
     holdHint: "They can't chat until they change their name. This also applies to current members.",
     explanation: "Explanation for the author (optional)",
     alert: "Send an alert to",
-    alertHint: "Alerts quote the text. Choose a channel that only moderators can see.",
+    alertHint: "Alerts quote the text if all their readers can see its channel. Choose a channel that only moderators can see.",
     noAlert: "No alert",
     timeout: "Time out the author",
     noTimeout: "No timeout",

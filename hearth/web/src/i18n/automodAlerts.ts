@@ -7,7 +7,7 @@ export const automodAlerts = texts("automodAlerts", {
   rule: "Rule: {name}",
   score: "Spam score: {score}",
   timedOut: "Timeout: {time}",
-  hidden: "The text isn't shown. It's from a private thread, or from a channel that the rule's last editor can't see.",
+  hidden: "The text isn't shown. It's from a private thread, or from a channel that a reader of this channel or the rule's last editor can't see.",
   matches: "Matches {keyword}",
   folded: "Disguised with look-alike letters",
   signs: {
