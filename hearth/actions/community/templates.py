@@ -8,7 +8,11 @@ from msgspec.structs import replace
 
 from hearth.actions.guilds.guilds import create_my_guild, get_guild, save_new_guild
 from hearth.actions.messages.files.assets import IMAGE_BODY_BYTES
-from hearth.core.community.template_conversion import guild_form_from_template, serialize_guild
+from hearth.core.community.template_conversion import (
+    guild_form_from_template,
+    serialize_guild,
+    without_private_channels,
+)
 from hearth.core.community.templates import (
     Template,
     TemplateCreate,
@@ -18,11 +22,11 @@ from hearth.core.community.templates import (
     TemplateUse,
 )
 from hearth.core.errors import HAS_TEMPLATE, UNKNOWN_GUILD_TEMPLATE, ApiError
-from hearth.core.guilds.models import Guild, GuildObject
+from hearth.core.guilds.models import Guild, GuildObject, Snapshot
 from hearth.core.idempotency import Action
 from hearth.core.ids import created_ms
-from hearth.core.operations import operation, operation_of
-from hearth.core.permissions import P
+from hearth.core.operations import Principal, operation, operation_of
+from hearth.core.permissions import P, resolve_permissions
 from hearth.core.serialization import timestamp
 from hearth.core.users.models import user_json
 from hearth.runtime.follow_ups import follow_up, unfinished_entries
@@ -40,10 +44,12 @@ _TEMPLATES_PATH = "/guilds/{guild_id}/templates"
 
 @operation("GET", "/guilds/templates/{code}", any_leader=True)
 async def get_guild_template(scope: PublicScope, code: str) -> TemplateObject:
-    """Return a template. No authentication is required."""
-    return await _render_template(
-        scope.runtime, await _require_usable_template(scope.runtime, code)
-    )
+    """Return a template. No authentication is required.
+
+    Only administrators of its guild get the private channels.
+    """
+    template = await _require_usable_template(scope.runtime, code, scope.caller)
+    return await _render_template(scope.runtime, template)
 
 
 @operation(
@@ -57,7 +63,7 @@ async def get_guild_template(scope: PublicScope, code: str) -> TemplateObject:
 )
 async def create_guild_from_template(scope: UserScope, code: str, body: TemplateUse) -> GuildObject:
     """Create a guild with the roles, channels and settings of a template. The caller owns it."""
-    template = await _require_usable_template(scope.runtime, code)
+    template = await _require_usable_template(scope.runtime, code, scope.caller)
     create_guild = operation_of(create_my_guild)
     scope.rate_limit(create_guild.bucket, create_guild.rate)
     form = guild_form_from_template(template.content, body)
@@ -80,7 +86,7 @@ async def count_template_use(scope: GuildScope, code: str) -> None:
 async def list_guild_templates(scope: GuildScope) -> list[TemplateObject]:
     """Return a guild's template, if it has one."""
     template = await scope.runtime.metadata.guild_template(scope.guild.id)
-    # The code opens the whole template to anyone, so leaving out channels would hide nothing.
+    # The code opens a channel that is denied only to the caller's roles, so it must stay hidden.
     if template is None or not all(map(scope.can_view, _described_channels(scope, template))):
         return []
     return [await _render_for_manager(scope, template)]
@@ -152,13 +158,24 @@ async def _require_template(runtime: Runtime, code: str) -> Template:
     return template
 
 
-async def _require_usable_template(runtime: Runtime, code: str) -> Template:
-    """Return a template, unless it is paused because its creator is sanctioned."""
+async def _require_usable_template(runtime: Runtime, code: str, caller: Principal) -> Template:
+    """Return what the caller may see of a template, unless its creator's sanction pauses it."""
     template = await _require_template(runtime, code)
-    snapshot = await runtime.load_membership(template.guild_id, [template.creator_id])
+    user_ids = [template.creator_id, caller.user_id]
+    snapshot = (await runtime.load_aggregate(template.guild_id, members=user_ids)).snapshot
     if snapshot is None or await is_paused(runtime, snapshot, template.creator_id, P.MANAGE_GUILD):
         raise ApiError(UNKNOWN_GUILD_TEMPLATE)
-    return template
+    return replace(template, content=_filter_content(runtime, snapshot, caller, template.content))
+
+
+def _filter_content(
+    runtime: Runtime, snapshot: Snapshot, caller: Principal, content: TemplateGuild
+) -> TemplateGuild:
+    """Return a template's content. Only administrators can see each channel that it ever had."""
+    member = snapshot.members.get(caller.user_id)
+    if member and resolve_permissions(snapshot, member, None, runtime.wall_ms()) & P.ADMINISTRATOR:
+        return content
+    return without_private_channels(content, snapshot)
 
 
 async def _require_guild_template(scope: GuildScope, code: str) -> Template:
@@ -187,9 +204,9 @@ def _serialize_visible(scope: GuildScope) -> TemplateGuild:
 
 
 async def _render_for_manager(scope: GuildScope, template: Template) -> TemplateObject:
-    return await _render_template(
-        scope.runtime, template, is_dirty=template.content != _serialize_visible(scope)
-    )
+    content = _filter_content(scope.runtime, scope.snapshot, scope.caller, template.content)
+    is_dirty = template.content != _serialize_visible(scope)
+    return await _render_template(scope.runtime, replace(template, content=content), is_dirty)
 
 
 async def _render_template(

@@ -1,6 +1,7 @@
 """Converts guilds to templates, and templates to guild creation requests."""
 
 from collections.abc import Callable, Mapping
+from functools import partial
 from typing import Any
 
 import msgspec
@@ -26,9 +27,10 @@ from hearth.core.guilds.channels import (
 )
 from hearth.core.guilds.forms import GuildCreate
 from hearth.core.guilds.models import GUILD_SETTINGS, Snapshot
+from hearth.core.guilds.public_access import is_open_to_everyone
 from hearth.core.guilds.roles import Role, RoleColorsObject
 from hearth.core.guilds.settings import template_values
-from hearth.core.permissions import role_rank
+from hearth.core.permissions import P, role_rank
 from hearth.core.voice.temporary_channels import without_temporary_channels
 
 _FALLBACK_CHANNEL_TYPES: Mapping[int, int] = {
@@ -110,6 +112,38 @@ def _serialize_channel(channel: Channel, numbers: Mapping[int, int]) -> Template
                 emoji_name=channel.default_reaction_name
             )
     return rendered
+
+
+def without_private_channels(content: TemplateGuild, snapshot: Snapshot) -> TemplateGuild:
+    """Leave out the channels that a member without roles couldn't see then, or can't see now."""
+    is_open = partial(is_open_to_everyone, snapshot, needs=P.VIEW_CHANNEL)
+    # A template has no real IDs, so names must do.
+    hidden_names = {item.name for item in snapshot.channels.values() if not is_open(item.id)}
+    hidden_names -= {item.name for item in snapshot.channels.values() if is_open(item.id)}
+    channels = [
+        item
+        for item in content.channels
+        if _was_open(item, everyone=content.roles[0]) and item.name not in hidden_names
+    ]
+    ids = {str(item.id) for item in channels}
+
+    def keep(id: str | None) -> str | None:
+        return id if id in ids else None
+
+    return replace(
+        content,
+        channels=[replace(item, parent_id=keep(item.parent_id)) for item in channels],
+        afk_channel_id=keep(content.afk_channel_id),
+        system_channel_id=keep(content.system_channel_id),
+    )
+
+
+def _was_open(channel: TemplateChannel, everyone: TemplateRole) -> bool:
+    bits = int(everyone.permissions)
+    for overwrite in channel.permission_overwrites:
+        if overwrite.id == str(everyone.id):
+            bits = bits & ~int(overwrite.deny) | int(overwrite.allow)
+    return bool(bits & P.VIEW_CHANNEL)
 
 
 def guild_form_from_template(content: TemplateGuild, use: TemplateUse) -> GuildCreate:

@@ -101,7 +101,7 @@ class TemplateGuild(Struct, gc=False, kw_only=True):
 
 @wire_name("Template")
 class Template(Struct, frozen=True, gc=False, kw_only=True):
-    """The template of a guild. Everyone who knows its `code` can read and use it."""
+    """The template of a guild. Everyone who knows its `code` can use its public channels."""
 
     code: str
     guild_id: int

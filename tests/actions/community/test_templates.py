@@ -36,15 +36,15 @@ async def test_a_new_guild_equals_the_source_of_its_template(app: AppHarness) ->
     assert (channels["Stage"]["type"], channels["Stage"]["permission_overwrites"]) == (2, [])
     assert [tag["name"] for tag in channels["pics"]["available_tags"]] == ["bug", "done"]
     assert (channels["pics"]["exact_type"], channels["pics"]["flags"]) == (16, 16)
-    guild = await app.call("create_guild_from_template", BOB, {"name": "Den"}, code=created["code"])
-    assert guild["owner_id"] == str(BOB)
-    again = await app.call("create_guild_template", BOB, {"name": "x"}, guild_id=int(guild["id"]))
+    guild = await app.call("create_guild_from_template", ANN, {"name": "Den"}, code=created["code"])
+    assert guild["owner_id"] == str(ANN)
+    again = await app.call("create_guild_template", ANN, {"name": "x"}, guild_id=int(guild["id"]))
     assert again["serialized_source_guild"] == source
     result = await app.call("get_guild_template", CAT, code=created["code"])
     assert (result["usage_count"], result["is_dirty"]) == (1, None)
     app.take_events()
     foreign = {"guild_id": int(guild["id"]), "code": created["code"]}
-    await app.expect_error(UNKNOWN_GUILD_TEMPLATE, "delete_guild_template", BOB, **foreign)
+    await app.expect_error(UNKNOWN_GUILD_TEMPLATE, "delete_guild_template", ANN, **foreign)
 
 
 async def test_a_template_is_synced_changed_and_deleted(app: AppHarness) -> None:
@@ -73,5 +73,35 @@ async def test_a_template_reveals_no_channel_to_its_creator(app: AppHarness) -> 
     created = await app.call("create_guild_template", CAT, {"name": "Club"}, guild_id=GUILD)
     channels = created["serialized_source_guild"]["channels"]
     assert {channel["name"]: channel["parent_id"] for channel in channels} == dict.fromkeys(
-        ("text", "hidden", "open")
+        ("text", "open")
     )
+    synced = await app.call("sync_guild_template", CAT, guild_id=GUILD, code=created["code"])
+    assert await app.call("list_guild_templates", CAT, guild_id=GUILD) == [synced]
+    stored = await app.call("get_guild_template", ANN, code=created["code"])
+    assert names(stored) == {"text", "hidden", "open"}
+
+
+def names(template: Any) -> set[str]:
+    return {channel["name"] for channel in template["serialized_source_guild"]["channels"]}
+
+
+async def test_only_administrators_get_the_private_channels(app: AppHarness) -> None:
+    secret = {"type": 0, "deny": str(P.VIEW_CHANNEL)}
+    later = int(await channel(app, name="later"))
+    gone = int(await channel(app, name="gone", permission_overwrites=[{"id": GUILD, **secret}]))
+    await channel(app, name="text", topic="4711", permission_overwrites=[{"id": GUILD, **secret}])
+    await app.call("update_guild", ANN, {"system_channel_id": gone}, guild_id=GUILD)
+    code = (await app.call("create_guild_template", ANN, {"name": "Club"}, guild_id=GUILD))["code"]
+    await app.call("delete_channel", ANN, channel_id=gone)
+    await app.call(
+        "set_channel_permission_overwrite", ANN, secret, channel_id=later, overwrite_id=GUILD
+    )
+    everything = await app.call("get_guild_template", ANN, code=code)
+    assert names(everything) == {"text", "hidden", "later", "gone"}
+    for who in (BOB, CAT, 0):
+        public = await app.call("get_guild_template", who, code=code)
+        assert names(public) == {"text"}
+        assert "'4711'" not in str(public)
+    guild = await app.call("create_guild_from_template", BOB, {"name": "Den"}, code=code)
+    copied = await app.call("list_guild_channels", BOB, guild_id=int(guild["id"]))
+    assert [(each["name"], each["topic"]) for each in copied] == [("text", None)]

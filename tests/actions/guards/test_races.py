@@ -137,7 +137,7 @@ async def test_access_that_ends_during_a_call_is_noticed(scene: Scene, case: Cas
     rejects(
         "UNKNOWN_GUILD_TEMPLATE",
         Request("get_guild_template", code="{template.code}"),
-        before("load_membership", DELETE_GUILD),
+        before("load_aggregate", DELETE_GUILD),
     ),
     rejects("UNKNOWN_INVITE", Request("invite_resolve"), before("load_aggregate", DELETE_GUILD)),
     rejects("UNKNOWN_INVITE", Request("accept_invite", by="stranger"), before(LOAD, DELETE_GUILD)),

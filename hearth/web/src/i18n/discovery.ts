@@ -28,7 +28,7 @@ export const outside = texts("outside", {
     describe: "Search matches the name and description. Change them under Overview.",
   },
   template: {
-    intro: "A template lets others create a community with your channels, roles and permissions. It has no messages or members. Anyone with the link can see the names of your private channels too.",
+    intro: "A template lets others create a community with your channels, roles and permissions. It has no messages or members. Only your administrators get the private channels.",
     description: "Description",
     create: "Create template",
     link: "Link",
