@@ -28,6 +28,7 @@ from hearth.actions.notifications import saved_messages, service
 from hearth.actions.notifications.email_digests import run_digests
 from hearth.actions.operator import expiry_alerts
 from hearth.actions.operator.account_deletion import finish_deletions
+from hearth.actions.operator.copy_cleanup import clean_old_copies
 from hearth.actions.operator.dm_reports import update_report_alert
 from hearth.actions.operator.exports import prune_exports, resume_exports
 from hearth.actions.operator.passkey_accounts import update_passkey_alert
@@ -137,6 +138,7 @@ LOG_JOBS = (
     Job("outbox", _PARTITIONS, follow_ups.drain_outbox, follow_ups.POLL_INTERVAL_S,
         wakeup=lambda runtime: runtime.outbox.wakeup),
     Job("claims", _PARTITIONS, sweep_all, HOUR_S, wakeup=lambda runtime: runtime.claims.wakeup),
+    Job("copy-cleanup", _COORDINATOR, clean_old_copies),
     Job("objections", _COORDINATOR, apply_objections),
     Job("report-alert", _COORDINATOR, update_report_alert, HOUR_S, delay_s=STARTUP_DELAY_S),
     Job("passkey-alert", _COORDINATOR, update_passkey_alert, HOUR_S),

@@ -32,6 +32,7 @@ from hearth.core.errors import (
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.channels import Channel, ChannelType
 from hearth.core.guilds.events import InviteCreate, InviteDelete
+from hearth.core.guilds.invite_access import can_see_invite
 from hearth.core.guilds.invites import (
     STREAM_TARGET,
     Invite,
@@ -252,6 +253,7 @@ async def invite_resolve(scope: PublicScope, code: str, query: InviteQuery) -> I
     rendered = await _render_invite(
         runtime, invite, snapshot, counts=counts if query.with_counts else None
     )
+    _hide_private_name(rendered, snapshot, invite, snapshot.members.get(scope.caller.user_id))
     event = snapshot.scheduled_events.get(query.guild_scheduled_event_id or 0)
     if event is not None and is_open_to_everyone(snapshot, event.channel_id, P.VIEW_CHANNEL):
         rendered.guild_scheduled_event = scheduled_event_object(event)
@@ -278,11 +280,24 @@ async def accept_invite(scope: InviteeScope, code: str) -> InviteObject:
     else:
         invite, member = await join_with_invite(scope, code)
     rendered = await _render_invite(runtime, invite, snapshot, counts=counts)
+    _hide_private_name(rendered, snapshot, invite, member)
     rendered.new_member = scope.member is None and member is not None
     rendered.is_member = member is not None
     if member is None or member.holds & Hold.RULES:
         rendered.show_verification_form = True
     return rendered
+
+
+def _hide_private_name(
+    rendered: InviteObject, snapshot: Snapshot, invite: Invite, member: Member | None
+) -> None:
+    """Blank the channel's name if the reader can't see it, or wouldn't after joining."""
+    reader = member or Member(
+        guild_id=invite.guild_id, user_id=0, joined_at_ms=0, roles=invite.open_role_ids
+    )
+    channel = snapshot.channels.get(invite.channel_id)
+    if rendered.channel and not resolve_permissions(snapshot, reader, channel, 0) & P.VIEW_CHANNEL:
+        rendered.channel.name = ""
 
 
 async def _find_accepted_invite(
@@ -478,7 +493,7 @@ async def invite_revoke(scope: InviteScope, code: str) -> InviteObject:
 
 
 async def _load_active_invites(scope: GuildScope) -> list[Invite]:
-    """Return the guild's invites whose channel exists. An invite may be newer than the snapshot."""
+    """Return the invites whose code the caller may see. One may be newer than the snapshot."""
     existing = await scope.runtime.metadata.guild_invites(scope.guild.id)
     inviters = {invite.inviter_id for invite in existing if invite.inviter_id is not None}
     await scope.runtime.load_users(inviters)
@@ -486,7 +501,9 @@ async def _load_active_invites(scope: GuildScope) -> list[Invite]:
     return [
         invite
         for invite in existing
-        if not is_invite_expired(scope.runtime, invite) and invite.channel_id in channels
+        if not is_invite_expired(scope.runtime, invite)
+        and invite.channel_id in channels
+        and can_see_invite(scope.snapshot, scope.member, invite)
     ]
 
 

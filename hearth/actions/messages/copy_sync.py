@@ -1,4 +1,4 @@
-"""Redacts copies of deleted messages, titles and names, and restores them after an undo.
+"""Redacts copies of deleted or edited messages, titles and names, and restores them after an undo.
 
 `as_copy` decides which messages are copies. `sync_copies` compares each with the current state of
 its source, so it is idempotent and operations do not have to track their copies.
@@ -29,13 +29,15 @@ from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.models import Guild
 from hearth.core.ids import MAX_ID
 from hearth.core.imports.bridge.models import INBOUND
+from hearth.core.messages.erasure.edits import trim_copy, with_copied_ids
 from hearth.core.messages.erasure.models import MessageCopy
-from hearth.core.messages.erasure.redaction import as_copy, redact_copy
+from hearth.core.messages.erasure.redaction import as_copy, redact_bystanders, redact_copy
 from hearth.core.messages.events import MessageUpdate
 from hearth.core.messages.log import EntryKind, EntryNotFoundError, JournalRow, LogEntry
 from hearth.core.messages.models import Message, MessageFlag, MessageType
 from hearth.core.messages.polls.models import result_embeds
 from hearth.core.messages.record import encode_record
+from hearth.core.moderation.reports.models import OPEN, Report
 from hearth.core.moderation.undo.models import DeletedChannel
 from hearth.core.operations import SYSTEM, Principal, operation
 from hearth.core.ports.errors import StorageError, failure_reason
@@ -58,9 +60,11 @@ _REDACTED_FLAG = MessageFlag.SOURCE_MESSAGE_DELETED
 
 async def follow_journal(runtime: Runtime, rows: list[JournalRow]) -> None:
     """Record new copies, and update the copies of changed messages. Raises `StorageError`."""
-    changed = {
-        id for _, id in message_keys(rows, {EntryKind.UPDATE, EntryKind.DELETE, EntryKind.RESTORE})
-    }
+    keys = [*message_keys(rows, {EntryKind.UPDATE, EntryKind.DELETE, EntryKind.RESTORE})]
+    changed = {id for _, id in keys}
+    reports = await runtime.metadata.list_open_reports_in({channel_id for channel_id, _ in keys})
+    quoting = [each for each in reports if any(quote.id in changed for quote in each.context)]
+    await trim_reports(runtime, quoting)
     try:
         async for messages in iter_messages(
             runtime, message_keys(rows, {EntryKind.CREATE, EntryKind.RESTORE})
@@ -69,6 +73,19 @@ async def follow_journal(runtime: Runtime, rows: list[JournalRow]) -> None:
         await sync_copies(runtime, await runtime.metadata.copies_of(changed))
     except ApiError as exc:
         raise StorageError(exc.error.text, failure_reason(exc)) from exc
+
+
+async def trim_reports(runtime: Runtime, reports: Iterable[Report]) -> None:
+    """Take out of these reports what bystanders have removed from their messages."""
+    for report in reports:
+        channel_id = report.channel_id or 0
+        current: dict[int, Message | None] = {}
+        for quote in report.bystander_quotes if report.state == OPEN else ():
+            message = await try_fetch_message(runtime, channel_id, quote.id)
+            if message or not runtime.log.is_lost(channel_id, quote.id):
+                current[quote.id] = message
+        if redact_bystanders(report, current) != report:
+            await runtime.metadata.redact_bystanders(report.id, current)
 
 
 async def run_copy_sync(runtime: Runtime) -> None:
@@ -126,8 +143,12 @@ async def _record_copies(runtime: Runtime, messages: Iterable[Message]) -> None:
     """Store the copies among these messages. Their sources may be gone already."""
     if rows := [*filter(None, map(as_copy, messages))]:
         await runtime.write(rows)
-        # The source of an imported copy may never have been on this server.
-        await sync_copies(runtime, [row for row in rows if not await _is_imported(runtime, row)])
+        await sync_local_copies(runtime, rows)
+
+
+async def sync_local_copies(runtime: Runtime, rows: Iterable[MessageCopy]) -> None:
+    """Sync copies, except imported ones, whose source may never have been on this server."""
+    await sync_copies(runtime, [row for row in rows if not await _is_imported(runtime, row)])
 
 
 async def _is_imported(runtime: Runtime, row: MessageCopy) -> bool:
@@ -206,11 +227,13 @@ async def _sync_copy(runtime: Runtime, aggregate: Aggregate, row: MessageCopy) -
             await delete_if_lost(runtime, aggregate, row.channel_id, row.id)
     for retained in [] if copy else await metadata.list_retained_copies(row.id):
         old = try_decode_message(retained.record) if retained.channel_id == row.channel_id else None
-        if old and not (is_open and await _from_source(runtime, row, old)):
+        if old is None or old.flags & _REDACTED_FLAG:
+            continue
+        after = await _from_source(runtime, row, old) if is_open else None
+        if after != old:
+            record = encode_record(after or redact_copy(old))
             # Deleting the row first releases the files.
-            await runtime.write(
-                [replace(retained, record=encode_record(redact_copy(old)))], [retained]
-            )
+            await runtime.write([replace(retained, record=record)], [retained])
     if not exists:
         await runtime.write([], [row])
     elif hidden != row.hidden:
@@ -237,7 +260,11 @@ async def _from_source(runtime: Runtime, row: MessageCopy, copy: Message) -> Mes
     # Readers of a copy must not get later edits this way. Published copies have their own rules.
     original = source.forward or source
     is_same = (copy.forward or copy).edited_at_ms == original.edited_at_ms
-    if not (copy.flags & _REDACTED_FLAG and is_same and (copy.forward or row.hidden)):
+    if not copy.flags & _REDACTED_FLAG:
+        # Neither hiding a preview nor trimming a forward counts as an edit.
+        may_differ = source.forward or source.flags & ~copy.flags & MessageFlag.SUPPRESS_EMBEDS
+        return copy if is_same and not may_differ else _trim(copy, source)
+    if not (is_same and (copy.forward or row.hidden)):
         return copy
     files = await copy_files(runtime, source, copy.channel_id, copy.author_id)
     after = with_content_of(copy, source, files)
@@ -247,6 +274,17 @@ async def _from_source(runtime: Runtime, row: MessageCopy, copy: Message) -> Mes
         flags=after.flags & ~_REDACTED_FLAG | copy.flags & MessageFlag.SUPPRESS_EMBEDS,
         forward=copy.forward and replace(copy.forward, **mentions),
     )
+
+
+def _trim(copy: Message, source: Message) -> Message:
+    """Return a copy without what its source no longer has."""
+    after = trim_copy(copy, with_content_of(copy, source, with_copied_ids(copy, source)))
+    if (forward := after.forward) is None:
+        return after
+    original = source.forward or source
+    users = tuple(id for id in forward.mentions if id in original.mentions)
+    roles = tuple(id for id in forward.mention_roles if id in original.mention_roles)
+    return replace(after, forward=replace(forward, mentions=users, mention_roles=roles))
 
 
 async def replace_message(

@@ -11,6 +11,7 @@ from hearth.core.errors import (
     ApiError,
 )
 from hearth.core.guilds.audit_log import AuditAction, AuditLogQuery, audit_entry_object
+from hearth.core.guilds.invite_access import can_see_invite
 from hearth.core.guilds.members import member_object
 from hearth.core.idempotency import Creation
 from hearth.core.moderation.member_records import (
@@ -62,7 +63,9 @@ async def get_guild_person(scope: ModeratorScope, user_id: int) -> MemberRecordO
     if arrival is not None and (arrival.code or arrival.inviter_id):
         lists_invites = scope.permissions & (P.MANAGE_GUILD | P.VIEW_AUDIT_LOG)
         used = await metadata.invite(arrival.code or "")
-        visible = used is None or scope.can_view(used.channel_id)
+        visible = used is None or (
+            scope.can_view(used.channel_id) and can_see_invite(scope.snapshot, scope.member, used)
+        )
         invite = JoinSourceObject(
             code=arrival.code if lists_invites and visible else None,
             inviter_id=None if arrival.inviter_id is None else str(arrival.inviter_id),

@@ -14,6 +14,7 @@ from hearth.core.guilds.channels import ChannelType
 from hearth.core.guilds.members import Member
 from hearth.core.idempotency import Creation
 from hearth.core.ids import MAX_ID, created_ms
+from hearth.core.messages.erasure.redaction import redact_bystanders
 from hearth.core.messages.files.attachments import Attachment
 from hearth.core.messages.files.cdn_urls import parse_file_link
 from hearth.core.messages.models import USER_MESSAGE_TYPES, Message, display_author
@@ -325,7 +326,7 @@ async def apply_report_decision(
     others = []
     if report.message_id is not None:
         others = await runtime.metadata.list_open_reports(report.guild_id, report.message_id)
-    return [
+    decided = [
         replace(
             related,
             context=tuple(replace(quote, attachments=()) for quote in related.context),
@@ -336,6 +337,7 @@ async def apply_report_decision(
         )
         for related in (report, *(other for other in others if other.id != report.id))
     ]
+    return [redact_bystanders(each, current={}) for each in decided]
 
 
 def _require_human_moderator(scope: GuildScope) -> Member:

@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from hearth.core.guilds.audit_log import AuditAction, AuditEntry
 from hearth.core.guilds.channels import Channel, ChannelType
+from hearth.core.guilds.invite_access import can_give_roles
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Snapshot
 from hearth.core.permissions import P, has_message_access, resolve_permissions
@@ -100,6 +101,10 @@ def can_read_entry(
     """
     if entry.target_id == member.user_id and decode_changes(entry).keys() & _HIDDEN_FROM_TARGET:
         return False
+    if entry.action_type == AuditAction.INVITE_CREATE:  # The entry has a code that may still work.
+        role_ids: list[str] = decode_changes(entry).get("role_ids", {}).get("new_value") or []
+        if not can_give_roles(snapshot, member, map(int, role_ids)):
+            return False
     return all(_can_read_in_channel(snapshot, member, entry, channel) for channel in channels)
 
 

@@ -11,6 +11,7 @@ from hearth.core.guilds.audit_log_access import (
 )
 from hearth.core.guilds.bans import Ban
 from hearth.core.guilds.channels import Channel, channel_object
+from hearth.core.guilds.invite_access import can_see_invite
 from hearth.core.guilds.invites import HAS_TARGET_USERS, STREAM_TARGET, Invite
 from hearth.core.guilds.members import Member, member_object
 from hearth.core.guilds.models import Snapshot, guild_object
@@ -255,6 +256,9 @@ class InviteCreate(Event):
     @property
     def channel_id(self) -> int:
         return self.invite.channel_id
+
+    def is_visible_to(self, snapshot: Snapshot, member: Member) -> bool:
+        return can_see_invite(snapshot, member, self.invite)
 
     def data(self, context: EventContext) -> Any:
         invite = self.invite

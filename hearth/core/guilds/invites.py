@@ -50,6 +50,11 @@ class Invite(Struct, frozen=True, gc=False, kw_only=True):
         """Time of expiry; None if the invite never expires."""
         return self.created_at_ms + self.max_age_s * 1000 if self.max_age_s else None
 
+    @property
+    def open_role_ids(self) -> tuple[int, ...]:
+        """The roles that anybody gets who knows the code."""
+        return () if self.targeted else self.role_ids
+
     def is_expired(self, wall_ms: int) -> bool:
         """Return whether the invite has expired or is used up."""
         expires = self.expires_at_ms

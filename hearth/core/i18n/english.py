@@ -247,6 +247,11 @@ ENGLISH: Final = Translations(
     "owner resumes it under Community settings → Integrations → Discord bridge.",
     bridge_attention="**The Discord bridge needs attention in {channel}.** Permissions have "
     "changed on one side. See Community settings → Integrations → Discord bridge.",
+    sync_held="**{channel} has stopped syncing,** because fewer people can read it at the source."
+    " Restrict it here in the same way, and the sync continues.",
+    role_invites_alert="**Replace the invites that give roles.** Before this server's update,"
+    " moderators could copy their links without being allowed to give those roles. Revoke them"
+    " under Community settings → Invites, and check who has the roles.",
     repair_alert="**Parts of this community are locked after a repair of the server's data.** "
     "Community settings → Audit log says what to check, and how to unlock it. A locked channel or"
     " thread may have been deleted before, so check that before you reopen it.",

@@ -172,6 +172,8 @@ class Translations(Struct, frozen=True, gc=False, kw_only=True):
     greeting_label: str
     bridge_paused: str
     bridge_attention: str
+    sync_held: str
+    role_invites_alert: str
     repair_alert: str
     claim_code: str
     claim_link: str

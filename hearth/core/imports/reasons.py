@@ -134,8 +134,8 @@ REASONS: dict[str, str] = {
     # The bridge
     "bridge_waiting": "These channels are paused, so messages may be waiting on both sides. Resume"
     " or disconnect them.",
-    "bridge_held": "These channels stopped syncing, because fewer people could read them on"
-    " Discord than in Hearth.",
+    "bridge_held": "These channels stopped syncing, because fewer people could read them at"
+    " the source than here. Restrict them here too.",
     "bridge_unreadable": "The bot cannot read these channels, so their newest messages may be"
     " missing. Give it access.",
     "bridge_dropped": "Messages stayed on Discord, because they were dropped at a resume, or"

@@ -173,7 +173,7 @@ async def test_only_deletions_arrive_after_following_has_stopped(news_env: Annou
     before = await news_env.copies()
     await app.call("delete_webhook", BOB, webhook_id=news_env.webhook)
     await news_env.publish()
-    await app.call("update_message", ANN, {"content": "Buy now"}, **at)
+    await app.call("update_message", ANN, {"content": "News Buy now"}, **at)
     assert await news_env.copies() == before
     await app.call("delete_message", ANN, **at)
     assert [item["flags"] for item in await news_env.copies()] == [2 | 8]
@@ -294,8 +294,8 @@ async def test_only_age_restricted_channels_follow_one(news_env: AnnouncementEnv
     await app.call("update_channel", ANN, {"nsfw": True}, channel_id=news_env.news)
     await app.call("update_message", ANN, {"content": "explicit"}, **earlier)
     await news_env.publish(content="explicit")
-    assert [copy["content"] for copy in await news_env.copies()] == ["mild"]
+    assert [copy["content"] for copy in await news_env.copies()] == ["[Edited]"]
     await app.expect_error(INVALID_FORM, "follow_channel", BOB, body, channel_id=news_env.news)
     await app.call("update_channel", BOB, {"nsfw": True}, channel_id=news_env.inbox)
     await news_env.publish(content="gated")
-    assert [copy["content"] for copy in await news_env.copies()] == ["gated", "mild"]
+    assert [copy["content"] for copy in await news_env.copies()] == ["gated", "[Edited]"]

@@ -24,8 +24,6 @@ from hearth.net.gateway.session import Session
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarness
 
 SKIPPED = {
-    "invite_resolve": "the code is the permission to see the channel's name",
-    "accept_invite": "the code is the permission to see the channel's name",
     "leave_guild": "it would end the sweep",
     "delete_channel_permission_overwrite": "it would give the history back",
     "set_channel_permission_overwrite": "it would give the history back",

@@ -41,7 +41,7 @@ OTHER_JOBS = {
     "never returns; drafts use the expiry clock": ["imports"],
     "erases what has lost its owner, at any age": [
         "attachments", "copies", "claims", "objections", "orphaned-messages", "outbox",
-        "account-purges", "ban-sweeps", "channel-purges", "direct-uploads",
+        "account-purges", "ban-sweeps", "channel-purges", "direct-uploads", "copy-cleanup",
     ],
     "counts uptime": ["trim-journal", "temporary-members", "temporary-channels"],
     "must be punctual, and keeps the content": [

@@ -68,7 +68,7 @@ CLOCK_MARGIN_MS = 10_000
 CONTENT_ERRORS = ArithmeticError, AttributeError, LookupError, TypeError, ValueError
 """Bugs that one message can trigger. A retry would block its channel forever."""
 
-AlertText = Literal["bridge_paused", "bridge_attention"]
+AlertText = Literal["bridge_paused", "bridge_attention", "sync_held"]
 
 
 class BlockedError(Exception):

@@ -1,4 +1,4 @@
-"""Stops the sync of unconnected channels that fewer people can read on Discord than in Hearth."""
+"""Stops the sync of unconnected channels that fewer people can read at the source than here."""
 
 from msgspec.structs import replace
 
@@ -9,18 +9,23 @@ from hearth.core.guilds.models import Snapshot
 from hearth.core.imports.bridge.audience import is_wider, local_audience, propose
 from hearth.core.imports.bridge.models import OFF, STARTING, Agreement, BridgedChannel
 from hearth.core.imports.foreign import ForeignChannel, ForeignGuild, ImportLoss
+from hearth.core.imports.progress import merge_losses, sanitize_subject
+
+_HELD = "bridge_held"
 
 
 async def list_unsynced_channels(job: ImportJob, guild: ForeignGuild) -> set[int]:
     """Return the channels that the import must skip: the bridged ones, and those on hold."""
     runtime = job.runtime
+    if not await runtime.metadata.list_bridged_channels(guild.id, job.run.id):
+        return await _hold_without_bridge(job, guild)
     held: dict[int, str] = {}
     new_ids: list[int] = []
     async with locked_guild(runtime, guild.id) as aggregate:
         rows = {r.id: r for r in await runtime.metadata.list_bridged_channels(guild.id, job.run.id)}
         bridged = {row.id for row in rows.values() if row.first_id}
         snapshot = aggregate.snapshot
-        if snapshot is None or not rows:
+        if snapshot is None:
             return bridged
         for remote in guild.channels:
             is_synced = remote.id in snapshot.channels and remote.id not in bridged
@@ -39,10 +44,37 @@ async def list_unsynced_channels(job: ImportJob, guild: ForeignGuild) -> set[int
     for id in new_ids:
         await alert_owner(runtime, guild.id, id, "bridge_attention")
     if not job.run.follow:
-        await job.save(
-            repeated=[ImportLoss(reason="bridge_held", subject=n) for n in held.values()]
-        )
+        await job.save(repeated=[ImportLoss(reason=_HELD, subject=n) for n in held.values()])
     return bridged.union(held)
+
+
+async def _hold_without_bridge(job: ImportJob, guild: ForeignGuild) -> set[int]:
+    """Return the channels on hold. Only the report lists them, as a row would start the bridge."""
+    snapshot = (await job.runtime.load_aggregate(guild.id)).snapshot
+    if snapshot is None:
+        return set()
+    held = [remote for remote in guild.channels if _is_wider_here(snapshot, guild, remote)]
+    before = job.run.losses
+    others = [loss for loss in before if loss.reason != _HELD]
+    report = merge_losses(others, [ImportLoss(reason=_HELD, subject=each.name) for each in held])
+    new_names = {loss.subject for loss in report if loss not in before}
+    for remote in held:
+        if sanitize_subject(remote.name) in new_names:
+            await alert_owner(job.runtime, guild.id, remote.id, "sync_held")
+    if {*report} != {*before}:
+        job.run = replace(job.run, losses=report)
+        await job.save()
+    return {remote.id for remote in held}
+
+
+def _is_wider_here(snapshot: Snapshot, guild: ForeignGuild, remote: ForeignChannel) -> bool:
+    channel = snapshot.channels.get(remote.id)
+    if channel is None or channel.type == ChannelType.GUILD_CATEGORY:
+        return False
+    if remote.permission_overwrites is None:  # The source doesn't know, so the owner has decided.
+        return False
+    there = propose(snapshot, channel, guild, remote)
+    return is_wider(local_audience(snapshot, channel), there.remote, there.accepted)
 
 
 def _find_narrowest(

@@ -7,6 +7,9 @@ from hearth.core.wire_names import wire_name
 DELETED_NAME = "[Deleted]"
 """Stands in for a title, name or text that was erased."""
 
+EDITED_TEXT = "[Edited]"
+"""Stands in for the part of a copy that an edit has removed from the original."""
+
 
 @wire_name("Copy")
 class MessageCopy(Struct, frozen=True, gc=False, kw_only=True):

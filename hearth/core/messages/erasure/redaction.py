@@ -1,6 +1,6 @@
 """Identifies records that quote other content, and redacts them."""
 
-from collections.abc import Container
+from collections.abc import Container, Mapping
 from typing import Any
 
 import msgspec
@@ -8,10 +8,12 @@ from msgspec.structs import replace
 
 from hearth.core.guilds.audit_log import AuditEntry
 from hearth.core.messages.announcements import DELETED_TEXT
+from hearth.core.messages.erasure.edits import trim_text
 from hearth.core.messages.erasure.models import DELETED_NAME, MessageCopy
 from hearth.core.messages.models import CONTENT_FLAGS, Message, MessageFlag, MessageType
-from hearth.core.moderation.reports.models import Report
+from hearth.core.moderation.reports.models import OPEN, QuotedMessage, Report
 from hearth.core.moderation.undo.models import Effect, FieldChanged, ModeratorAction
+from hearth.core.text.message_parts import authored_text
 
 _QUOTING_FIELDS = "poll_question_text", "victor_answer_text", "keyword_matched_content"
 """Embed fields of poll results and automod alerts that hold a user's text."""
@@ -116,6 +118,31 @@ def redact_report(report: Report, user_id: int, *, purge: bool) -> Report:
     if report.user_id == user_id:
         report = replace(report, names=(DELETED_NAME,), bio="")
     return replace(report, context=context)
+
+
+def redact_bystanders(report: Report, current: Mapping[int, Message | None]) -> Report:
+    """Take out of a report what others than the reported author have removed.
+
+    `current` has the quoted messages as they are now, with None for a deleted one. A decided
+    report needs no bystander's quote.
+    """
+    bystanders = report.bystander_quotes
+    if report.state != OPEN:
+        return replace(report, context=tuple(q for q in report.context if q not in bystanders))
+    trimmed = {q.id: _trim_quote(q, current[q.id]) for q in bystanders if q.id in current}
+    return replace(report, context=tuple(trimmed.get(q.id, q) for q in report.context))
+
+
+def _trim_quote(quote: QuotedMessage, message: Message | None) -> QuotedMessage:
+    if message is None:
+        return replace(quote, content=DELETED_NAME, files=())
+    names = {file.filename for file in message.attachments}
+    names |= {sticker.name for sticker in message.stickers}
+    return replace(
+        quote,
+        content=trim_text(quote.content, authored_text(message)),
+        files=tuple(name for name in quote.files if name in names),
+    )
 
 
 def _decode_objects(stored: bytes | None) -> list[dict[str, Any]]:

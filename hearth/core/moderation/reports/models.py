@@ -67,6 +67,13 @@ class Report(Struct, frozen=True, gc=False, kw_only=True):
         """The files that this report keeps."""
         return [file for quote in self.context for file in quote.attachments]
 
+    @property
+    def bystander_quotes(self) -> list[QuotedMessage]:
+        """The quotes that are no evidence, because the reported author didn't write them."""
+        # `user_id` is None if a webhook wrote the reported message.
+        reported = {quote.author_id for quote in self.context if quote.id == self.message_id}
+        return [quote for quote in self.context if quote.author_id not in reported]
+
 
 @wire_name("Appeal")
 class Appeal(Struct, frozen=True, gc=False, kw_only=True):

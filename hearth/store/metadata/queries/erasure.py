@@ -1,6 +1,6 @@
 """SQL for erasing leftover copies of deleted data."""
 
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from functools import partial
 from itertools import chain
 
@@ -14,7 +14,14 @@ from hearth.core.messages.erasure.models import (
     MessageCopy,
     RetainedTitle,
 )
-from hearth.core.messages.erasure.redaction import redact_action, redact_audit_entry, redact_report
+from hearth.core.messages.erasure.redaction import (
+    redact_action,
+    redact_audit_entry,
+    redact_bystanders,
+    redact_report,
+)
+from hearth.core.messages.models import Message
+from hearth.core.moderation.reports.models import Report
 from hearth.core.users.auth.models import DELETED
 from hearth.store.metadata.base import BaseQueries, Row
 from hearth.store.metadata.queries.audit_log import AUDIT_LOG
@@ -61,6 +68,31 @@ class ErasureQueries(BaseQueries):
     async def copies_of(self, source_ids: Collection[int]) -> list[MessageCopy]:
         """Return the copies of these messages or threads."""
         return await self._select_in(COPIES, "source_id", source_ids)
+
+    async def list_copies_after(self, channel_id: int, id: int, limit: int) -> list[MessageCopy]:
+        """Return a page of all copies, in the order of their keys."""
+        clause = "WHERE (channel_id, id) > (?, ?) ORDER BY channel_id, id LIMIT ?"
+        return await self._many(COPIES, clause, channel_id, id, limit)
+
+    async def list_reports_after(self, report_id: int, limit: int) -> list[Report]:
+        """Return a page of all reports, oldest first."""
+        return await self._many(REPORTS, "WHERE id > ? ORDER BY id LIMIT ?", report_id, limit)
+
+    async def list_open_reports_in(self, channel_ids: Collection[int]) -> list[Report]:
+        """Return the open reports about messages in these channels."""
+
+        def read(connection: SqlConnection) -> list[Report]:
+            inside, ids = connection.in_condition("channel_id", channel_ids)
+            return REPORTS.many(connection, f"WHERE {inside} AND decided_at_ms IS NULL", [ids])
+
+        return await self._database.read(read) if channel_ids else []
+
+    async def redact_bystanders(
+        self, report_id: int, current: Mapping[int, Message | None]
+    ) -> None:
+        """Apply `redact_bystanders` to a stored report."""
+        change = partial(redact_bystanders, current=current)
+        await self._database.write(lambda c: _rewrite(c, REPORTS, change, "id = ?", [report_id]))
 
     async def stale_copies(self, limit: int) -> list[MessageCopy]:
         """Return copies whose source channel was deleted, erased or restored since their update."""

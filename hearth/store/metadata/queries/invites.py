@@ -22,3 +22,8 @@ class InviteQueries(BaseQueries):
         return await self._many(
             INVITES, "WHERE guild_id = ? ORDER BY created_at_ms, code", guild_id
         )
+
+    async def guilds_with_role_invites(self, after: int) -> list[int]:
+        """Return the guilds above an ID that have an invite that gives roles, ascending."""
+        source = "FROM invites WHERE guild_id > ? AND role_ids <> '[]'"
+        return sorted({*await self._ids("guild_id", source, after)})

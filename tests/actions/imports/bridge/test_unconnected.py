@@ -7,7 +7,7 @@ import pytest
 
 from hearth.actions.imports.bridge import copier
 from hearth.core.errors import UNKNOWN_MEMBER, ApiError
-from hearth.core.imports.foreign import ForeignEmoji, ForeignReaction, ForeignUser
+from hearth.core.imports.foreign import ForeignEmoji, ForeignOverwrite, ForeignReaction, ForeignUser
 from hearth.core.imports.ports import ImportSourceError
 from hearth.core.permissions import P
 from tests.support.actions.app import BOB
@@ -170,3 +170,34 @@ async def test_a_ban_that_deletes_messages_covers_those_that_arrive_later(import
     await it.runtime.tasks.wait("ban-sweep")
     await it.sync()
     assert await it.texts() == ["history"]
+
+
+@pytest.mark.parametrize("follow", [False, True])
+async def test_without_a_bridge_a_channel_that_became_private_waits(imported, follow):
+    it = imported
+    await it.job.save(follow=follow)
+    hidden = ForeignOverwrite(id=OLD, type=0, deny=P.VIEW_CHANNEL)
+    it.discord.channel(TALK).permission_overwrites = [hidden]
+    it.discord.write("secret")
+    it.discord.write("secret", THREAD)
+    await it.sync()
+    await it.sync()
+    [notice] = await it.call("list_messages", channel_id=TALK)
+    assert "has stopped syncing" in notice["content"]
+    assert "secret" not in await it.texts(THREAD)
+    assert losses(await it.move.shown())["bridge_held"] == 1
+    assert await it.runtime.metadata.list_bridged_channels(OLD, it.job.run.id) == []
+    await it.overwrite(OLD, P.VIEW_CHANNEL)
+    await it.sync()
+    assert "secret" in await it.texts()
+    assert "secret" in await it.texts(THREAD)
+    assert "bridge_held" not in losses(await it.move.shown())
+
+
+async def test_a_source_without_permissions_holds_no_channel(imported):
+    it = imported
+    it.discord.channel(TALK).permission_overwrites = None
+    it.discord.channel(TALK).nsfw = True
+    it.discord.write("new")
+    await it.sync()
+    assert await it.texts() == ["new"]
