@@ -22,7 +22,7 @@ newer_option = click.option(
 revive_option = click.option(
     "--revive-accounts",
     is_flag=True,
-    help="Ignore newer data: deleted accounts and messages, and old passwords, come back.",
+    help="Ignore newer data: deleted accounts, messages and old passwords return, and bans end.",
 )
 
 

@@ -7,6 +7,7 @@ from typing import Any, get_args
 import msgspec
 from msgspec import Struct
 
+from hearth.core.backups.restrictions import KeptRestriction
 from hearth.core.bots.application_emojis import ApplicationEmoji
 from hearth.core.bots.commands.models import ApplicationCommand, CommandPermissions
 from hearth.core.bots.interactions.events import EphemeralCreate, EphemeralDelete, EphemeralUpdate
@@ -176,6 +177,7 @@ Entity = (
     | Recipient
     | OperatorLogEntry
     | Alert
+    | KeptRestriction
     | StoredSettings
     | StatisticsSample
     | Emoji

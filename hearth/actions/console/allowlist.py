@@ -8,6 +8,7 @@ from typing import Any
 
 from msgspec import Struct
 
+from hearth.actions.operator.kept_restrictions import summarize_decision
 from hearth.actions.operator.maintenance import summarize_recovery, summarize_task
 from hearth.actions.operator.retention import summarize_retention
 from hearth.actions.operator.server_settings import summarize_settings_change
@@ -121,6 +122,8 @@ ALLOWED_OPERATIONS: dict[str, ConsolePolicy] = {
     "create_backup_key": audited("Create a key for backups"),
     "start_task": audited(summarize_task),
     "start_recovery": audited(summarize_recovery),
+    "list_kept_restrictions": READ_ONLY,
+    "decide_kept_restrictions": audited(summarize_decision),
     # Imported authors
     "list_authors_as_operator": READ_ONLY,
     "steer_author_as_operator": audited(

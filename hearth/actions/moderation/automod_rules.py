@@ -77,7 +77,7 @@ async def create_auto_moderation_rule(scope: GuildScope, body: RuleCreate) -> Ru
         text = f"Maximum number of rules with this trigger reached ({limit})."
         problems.append((("trigger_type",), "AUTO_MODERATION_MAX_RULES_OF_TYPE_EXCEEDED", text))
     await compile_matcher(rule, problems)
-    await _commit(scope, None, rule, AuditAction.AUTO_MODERATION_RULE_CREATE, RuleCreated(rule))
+    await commit_rule(scope, None, rule, AuditAction.AUTO_MODERATION_RULE_CREATE, RuleCreated(rule))
     return rule_object(rule)
 
 
@@ -101,7 +101,7 @@ async def update_auto_moderation_rule(
     if after != before:
         after = replace(after, editor_id=scope.caller.user_id)
         action = AuditAction.AUTO_MODERATION_RULE_UPDATE
-        await _commit(scope, before, after, action, RuleUpdated(after))
+        await commit_rule(scope, before, after, action, RuleUpdated(after))
     return rule_object(after)
 
 
@@ -111,7 +111,7 @@ async def update_auto_moderation_rule(
 async def delete_auto_moderation_rule(scope: GuildScope, rule_id: int) -> None:
     """Delete an automod rule. Members it quarantined for their names are released."""
     rule = _get_rule(scope, rule_id)
-    await _commit(scope, rule, None, AuditAction.AUTO_MODERATION_RULE_DELETE, RuleDeleted(rule))
+    await commit_rule(scope, rule, None, AuditAction.AUTO_MODERATION_RULE_DELETE, RuleDeleted(rule))
 
 
 def _get_rule(scope: GuildScope, rule_id: int) -> AutomodRule:
@@ -249,7 +249,7 @@ async def compile_matcher(
 # Commits
 
 
-async def _commit(
+async def commit_rule(
     scope: GuildScope,
     before: AutomodRule | None,
     after: AutomodRule | None,

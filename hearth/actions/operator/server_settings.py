@@ -69,13 +69,13 @@ def _describe_change(name: str, value: Any) -> str:
 @operation(name="show_server_settings")
 async def show_server_settings(scope: OperatorScope) -> SettingList:
     """Return the console settings, without their secrets."""
-    return _require_settings(scope).show()
+    return require_settings(scope).show()
 
 
 @operation(name="change_server_settings")
 async def change_server_settings(scope: OperatorScope, body: ServerSettingsForm) -> SettingList:
     """Change all named settings or none, after recording it in the operator log."""
-    settings = _require_settings(scope)
+    settings = require_settings(scope)
     await log_operator_action(
         scope, "change_server_settings", summary=summarize_settings_change(body)
     )
@@ -83,7 +83,8 @@ async def change_server_settings(scope: OperatorScope, body: ServerSettingsForm)
     return settings.show()
 
 
-def _require_settings(scope: OperatorScope) -> ServerSettings:
+def require_settings(scope: OperatorScope) -> ServerSettings:
+    """Return the console settings. Raises `ApiError` if this process has none."""
     if scope.runtime.operator.settings is None:
         raise ApiError(FEATURE_DISABLED)
     return scope.runtime.operator.settings

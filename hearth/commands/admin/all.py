@@ -20,6 +20,7 @@ from hearth.commands.admin.imports import imports
 from hearth.commands.admin.invites import invite
 from hearth.commands.admin.messages import message
 from hearth.commands.admin.repair import repair
+from hearth.commands.admin.restrictions import restriction
 from hearth.commands.admin.roles import role
 from hearth.commands.admin.stored_settings import stored_settings
 from hearth.commands.admin.users import user
@@ -44,6 +45,7 @@ for command in (
     invite,
     message,
     repair,
+    restriction,
     role,
     stored_settings,
     user,

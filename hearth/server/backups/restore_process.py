@@ -38,11 +38,17 @@ from hearth.server.backups.recovery import (
 )
 from hearth.server.backups.verify import verify_backup
 from hearth.store.backups import age
-from hearth.store.backups.carry_over import find_revived, postpone_retention, readonly_uri
+from hearth.store.backups.carry_over import (
+    find_revived,
+    get_shared_key,
+    postpone_retention,
+    readonly_uri,
+)
 from hearth.store.backups.download import fetched_bytes
 from hearth.store.backups.errors import BACKUP_ERRORS, RepositoryError, describe_backup_error
 from hearth.store.backups.local import get_local_path, list_local_backups
 from hearth.store.backups.repository import BackupRepository
+from hearth.store.backups.restrictions import list_active_operators
 from hearth.store.backups.sources import EncryptedBackup, LocalBackup
 from hearth.store.filesystem import make_private_dirs
 from hearth.store.free_space import disk_full_error, free_bytes
@@ -208,6 +214,10 @@ async def _preserve_settings(
         readonly_uri(request.work / FETCHED_DIR / METADATA_FILE),
     )
     ids = [id for id in ids if id not in deleted]
+    if get_shared_key(request.data, request.work / FETCHED_DIR) is not None:
+        current = list_active_operators(readonly_uri(request.data / METADATA_FILE))
+        # Former operators stay removed. If that leaves none, their successors stay.
+        ids = [id for id in ids if current is None or id in current] or [*(current or ())]
     operators += sorted(account.username for account in await runtime.metadata.users(ids))
     key, row = runtime.settings.key, await runtime.metadata.stored_settings()
     stored = (None if row is None else decrypt_settings(key, row.content)) or {}

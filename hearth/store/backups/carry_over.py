@@ -495,6 +495,17 @@ def _flatten_entry(entry: OperatorLogEntry) -> str:
     return ", ".join(filter(None, (entry.action, entry.summary, actor, "failed" * entry.refused)))
 
 
+def store_alert(restored: Path, key: str, text: str, remedy: str) -> None:
+    """Store an alert in restored metadata, if its version has alerts. Raises OSError."""
+    try:
+        with closing(sqlite3.connect(restored)) as sql, sql:
+            if _columns(sql, "alerts"):
+                alert = key, text, remedy, int(time.time() * 1000)
+                sql.execute("REPLACE INTO alerts VALUES (?, ?, ?, ?, 0)", alert)
+    except sqlite3.DatabaseError as error:
+        tolerate_corruption(error, "list of alerts")
+
+
 def tolerate_corruption(error: sqlite3.DatabaseError, subject: str = "operator log") -> None:
     """Log an error that damage has caused. Raise any other as OSError."""
     if getattr(error, "sqlite_errorcode", sqlite3.SQLITE_CORRUPT) & 0xFF not in _CORRUPTION_CODES:

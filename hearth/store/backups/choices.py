@@ -1,7 +1,7 @@
 """Keeps users' privacy and security choices through a restore or rollback, and reports the rest.
 
-Users' choices about their own accounts come from the newer data. The decisions of moderators and
-operators come from the backup, because a restore may be meant to undo them. Both sides are SQLite
+Users' choices about their own accounts come from the newer data, and revoked credentials stay
+revoked. `restrictions.py` handles the decisions of moderators and operators. Both sides are SQLite
 files of any version.
 """
 
@@ -18,9 +18,10 @@ import lmdb
 import msgspec
 
 from hearth.core.encryption import AEAD_MIGRATION
+from hearth.core.guilds.channels import ChannelType
 from hearth.core.imports.bridge.models import CONSENT_EXPIRY_MARKER
-from hearth.core.users.auth.models import ACTIVE, DELETED, DISABLED, RECOVERY_KEY_KIND, SUSPENDED
-from hearth.store.backups.carry_over import tolerate_corruption
+from hearth.core.users.auth.models import ACTIVE, DELETED, DISABLED, RECOVERY_KEY_KIND
+from hearth.store.backups.carry_over import store_alert, tolerate_corruption
 from hearth.store.filesystem import write_durably
 from hearth.store.messages.tables import message_key
 from hearth.store.metadata.schema import TABLES
@@ -35,6 +36,7 @@ MIN_SUSPICIOUS_ROWS = 50
 
 _USER = "user_id IN people"
 _MEMBER = f"{_USER} AND guild_id IN shared_guilds"
+_GUILD = "guild_id IN shared_guilds"
 _PAIR = f"{_USER} AND other_id IN people"
 _GRANT = f"{_USER} AND application_id IN shared_applications"
 _BOT = f"{_USER} AND user_id IN (SELECT id FROM main.users WHERE bot)"
@@ -90,7 +92,57 @@ CHOICES = (
     Choice("authorized applications", "access_tokens", _GRANT),
     Choice("application secrets", "applications", "bot_id IN people", "update", "secret_hash"),
     Choice("webhook URLs", "webhooks", "true", "update", "token_hash sealed_token", sealed=True),
+    Choice(
+        "application settings",
+        "applications",
+        "bot_id IN people",
+        "update",
+        "bot_public bot_require_code_grant redirect_uris interactions_endpoint_url",
+    ),
+    Choice("application settings", "commands", "true", "update", "default_member_permissions"),
+    # A token lasts as long as its person's access, so it must stay with the right person.
+    Choice(
+        "takeovers of webhooks and bots",
+        "webhooks",
+        "id IN (SELECT w.id FROM newer.webhooks w WHERE w.user_id IN people)",
+        "update",
+        "user_id outlives_creator",
+        optional=True,
+    ),
+    Choice(
+        "takeovers of webhooks and bots",
+        "integrations",
+        "true",
+        "update",
+        "user_id is_cap_deferred",
+        optional=True,
+    ),
     Choice("invite revocations", "invites", "channel_id IN shared_channels", "delete"),
+    Choice("invite limits", "invites", "true", "update", "uses targeted", optional=True),
+    Choice(
+        "invite limits",
+        "invite_targets",
+        "code IN (SELECT code FROM main.invites)",
+        "update insert",
+        optional=True,
+    ),
+    Choice("invite revocations", "join_requests", _MEMBER, "delete"),
+    Choice("template revocations", "templates", _GUILD, "delete"),
+    Choice(
+        "template contents", "templates", _GUILD, "update", "content channel_ids", optional=True
+    ),
+    Choice("claim code revocations", "claim_secrets", "author_id IN imported", "delete"),
+    Choice("sanctions on Discord", "imported_authors", "true", "update", "banned", optional=True),
+    Choice(
+        "sanctions on Discord",
+        "bridge_members",
+        "id IN shared_users",
+        "update insert",
+        optional=True,
+    ),
+    Choice(
+        "group DM removals", "recipients", f"{_USER} AND channel_id IN shared_channels", "delete"
+    ),
     Choice("blocks and friendships", "relationships", _PAIR),
     Choice("user notes", "notes", _PAIR),
     Choice("privacy and notification settings", "settings", _USER),
@@ -106,6 +158,7 @@ CHOICES = (
     ),
     Choice("display names and bios", "users", "id IN people", "update", "global_name"),
     Choice("display names and bios", "accounts", _USER, "update insert", "bio pronouns"),
+    Choice("display names and bios", "members", _MEMBER, "update", "bio", optional=True),
     Choice(
         "account deactivations", "accounts", f"{_USER} AND user_id IN paused", "update", "disabled"
     ),
@@ -118,6 +171,38 @@ CHOICES = (
     ),
     Choice("email delivery status", "letters", _USER, "delete"),
     Choice("message deletions", "erased_messages", "true", "insert"),
+)
+
+
+class Replaced(NamedTuple):
+    """A column that is cleared if its value has changed. `cleanup` first deletes what it names."""
+
+    label: str
+    table: str
+    column: str
+    cleanup: str
+
+
+def _image(table: str, column: str, owner: str, path: str) -> Replaced:
+    """Return the rule for a user's image. Its replacement is lost like all newer uploads."""
+    cleanup = (
+        f"DELETE FROM main.assets WHERE path LIKE '{path}'"
+        f" AND (user_id, coalesce(guild_id, 0), hash) IN (SELECT {owner}, {column} FROM {{rows}})"
+    )
+    return Replaced("removals of avatars and banners", table, column, cleanup)
+
+
+REPLACED = (
+    _image("users", "avatar", "id, 0", "%avatars%"),
+    _image("accounts", "banner", "user_id, 0", "%banners%"),
+    _image("members", "avatar", "user_id, guild_id", "%avatars%"),
+    _image("members", "banner", "user_id, guild_id", "%banners%"),
+    Replaced(
+        "invite revocations",
+        "guilds",
+        "vanity_code",
+        "DELETE FROM main.vanity_addresses WHERE guild_id IN (SELECT id FROM {rows})",
+    ),
 )
 
 
@@ -134,30 +219,13 @@ class Consequence(NamedTuple):
     columns: str = ""
 
 
-_SUSPENDED = f"{_USER} AND disabled = {SUSPENDED} AND user_id NOT IN sso_locked"
-
 CONSEQUENCES = (
-    Consequence("users who are no longer banned", "bans", "added", _MEMBER),
     Consequence("users who are banned again", "bans", "removed", _MEMBER),
-    Consequence("users who are no longer suspended", "accounts", "added", _SUSPENDED),
-    Consequence(
-        "members with their old timeout or mute",
-        "members",
-        "changed",
-        _MEMBER,
-        "communication_disabled_until_ms mute deaf",
-    ),
-    Consequence("former operators who are back", "accounts", "removed", f"{_USER} AND operator"),
-    Consequence("former members who are back", "members", "removed", _MEMBER),
-    Consequence("former group DM members who are back", "recipients", "removed", _USER),
-    Consequence("former thread members who are back", "thread_members", "removed", _MEMBER),
     Consequence("members with their old roles", "members", "changed", _MEMBER, "roles"),
     Consequence("roles with their old permissions", "roles", "changed", columns="permissions"),
     Consequence("channels with their old permissions", "channels", "changed", columns="overwrites"),
-    Consequence("commands with their old permissions", "command_permissions", "added changed"),
     Consequence("AutoMod rules that are lost or reverted", "automod_rules", "added changed"),
     Consequence("role menus that are lost or reverted", "role_menus", "added removed changed"),
-    Consequence("communities with their old owner", "guilds", "changed", columns="owner_id"),
     Consequence("deleted communities that are back", "guilds", "removed"),
     Consequence(
         "deleted channels that are back",
@@ -165,37 +233,18 @@ CONSEQUENCES = (
         "removed",
         "id NOT IN (SELECT channel_id FROM {side}.deleted_channels)",
     ),
-    Consequence("deleted webhooks that work again", "webhooks", "removed"),
-    Consequence(
-        "users with their old username or avatar",
-        "users",
-        "changed",
-        "id IN people",
-        "username avatar",
-    ),
-    Consequence(
-        "members with their old nickname or profile",
-        "members",
-        "changed",
-        _MEMBER,
-        "nick avatar bio",
-    ),
+    Consequence("users with their old username", "users", "changed", "id IN people", "username"),
+    Consequence("members with their old nickname", "members", "changed", _MEMBER, "nick"),
     Consequence("new accounts that are lost", "users", "added", "id NOT IN imported"),
     Consequence("new reports that are lost", "reports", "added"),
-    Consequence(
-        "console settings with their old value",
-        "stored_settings",
-        "added changed",
-        "true",
-        "revision",
-    ),
 )
 
 _NOT_KEPT = (
     "Passwords, sessions, authorized applications, blocks and privacy settings come from the"
-    " backup, and later bans, removals and deletions are undone."
+    " backup, and later deletions are undone."
 )
 _ASK_USERS = "Ask users to check their security and privacy settings."
+_CLEAR = "Then clear this alert."
 
 
 def record_gap(data: Path, since: float, *earlier: Path) -> None:
@@ -207,7 +256,12 @@ def record_gap(data: Path, since: float, *earlier: Path) -> None:
 
 def descends_from(data: Path, wall: float) -> bool:
     """Return whether `data` continues from the server's state at a Unix time."""
-    return not any(since < wall <= until for since, until in _read_gaps(data))
+    return find_fork(data, wall) is None
+
+
+def find_fork(data: Path, wall: float) -> float | None:
+    """Return the Unix time after which `data` lacks the history up to `wall`, if it does."""
+    return min((since for since, until in _read_gaps(data) if since < wall <= until), default=None)
 
 
 def _read_gaps(data: Path) -> list[tuple[float, float]]:
@@ -255,13 +309,14 @@ def keep_choices(
             with closing(sqlite3.connect(uri, uri=True)) as sql:
                 if _attach(sql, source):
                     _copy_choices(sql, messages, kept, lost, is_rollback=is_rollback)
+                    _clear_replaced(sql, kept, lost)
                     reverted = _count_consequences(sql, lost)
                     _expire_lost_consents(sql)
         except sqlite3.DatabaseError as error:
             tolerate_corruption(error, "list of users' choices")
     if reverted is None:
         if expects_newer:
-            _raise_alert(restored, _NOT_KEPT, _ASK_USERS)
+            store_alert(restored, "restore", _NOT_KEPT, f"{_ASK_USERS} {_CLEAR}")
         return [f"{_NOT_KEPT} {_ASK_USERS}"]
     kept = [label for label in kept if label not in lost]
     warnings: list[str] = []
@@ -271,16 +326,52 @@ def keep_choices(
         )
     if lost:
         warnings.append(f"These could not be carried over: {_join(lost)}. {_ASK_USERS}")
-    remedy = "Repeat the changes that matter. Users must repeat their own edits and departures."
+    remedy = "Repeat the changes that matter."
     if warnings:
-        _raise_alert(restored, " ".join(reversed(warnings)), remedy)
+        store_alert(restored, "restore", " ".join(reversed(warnings)), f"{remedy} {_CLEAR}")
     return [
         *([f"Kept from the newer data: {_join(kept)}."] if kept else []),
         *warnings,
         *([remedy] if warnings else []),
-        "Later edits of messages are undone. Messages that moderators, bots or retention rules"
-        " deleted since are back.",
+        "Messages that moderators, bots or retention rules deleted since are back.",
     ]
+
+
+def keep_revocations(restored: Path, messages: Path | None, newer: str, since: float) -> None:
+    """Repeat what is certain from `newer` metadata whose history left the backup's at `since`.
+
+    Both had whatever is older than that Unix time, so its absence is a revocation. Raises OSError.
+    """
+    shared = f"created_at_ms < {int(since * 1000)}"
+    choices = (
+        Choice("session revocations", "tokens", f"{_USER} AND {shared}", "delete"),
+        # A token lasts as long as its person's access, so it must stay with the right person.
+        Choice(
+            "takeovers of webhooks and bots",
+            "webhooks",
+            "id IN (SELECT w.id FROM newer.webhooks w WHERE w.user_id IN people)",
+            "update",
+            "user_id outlives_creator",
+            optional=True,
+        ),
+        Choice(
+            "takeovers of webhooks and bots",
+            "integrations",
+            "true",
+            "update",
+            "user_id is_cap_deferred",
+            optional=True,
+        ),
+        Choice("invite revocations", "invites", shared, "delete"),
+        Choice("template revocations", "templates", f"{_GUILD} AND {shared}", "delete"),
+        *(choice for choice in CHOICES if choice.table == "erased_messages"),
+    )
+    try:
+        with closing(sqlite3.connect(f"{restored.absolute().as_uri()}?mode=rw", uri=True)) as sql:
+            _attach(sql, newer)
+            _copy_choices(sql, messages, [], [], is_rollback=False, choices=choices)
+    except sqlite3.DatabaseError as error:
+        tolerate_corruption(error, "list of revocations")
 
 
 def _join(labels: list[str]) -> str:
@@ -313,10 +404,6 @@ def _attach(sql: sqlite3.Connection, source: str) -> bool:
         fetched = "SELECT id FROM main.imports WHERE fetched_at_ms NOT NULL"
         has_imports = "fetched_at_ms" in _columns(sql, "main", "imports")
         define("fetched_imports", fetched if has_imports else "SELECT 0")
-        # `carry_refresh_tokens` keeps these locks if both versions know them.
-        has_locks = all("locked" in _columns(sql, side, "identities") for side in ("main", "newer"))
-        locked = "SELECT DISTINCT user_id FROM newer.identities WHERE locked"
-        define("sso_locked", locked if has_locks else "SELECT 0")
     missing = "SELECT 1 FROM main.credentials WHERE user_id NOT IN shared_users"
     return sql.execute(missing).fetchone() is None
 
@@ -328,12 +415,15 @@ def _copy_choices(
     lost: list[str],
     *,
     is_rollback: bool,
+    choices: Sequence[Choice] = CHOICES,
 ) -> None:
     """Add the label of each choice that has changed to `kept` or to `lost`."""
-    for choice in CHOICES:
+    for choice in choices:
         try:
             with sql:
                 changes = _copy_rows(sql, choice)
+                if choice.table == "recipients" and _columns(sql, "main", "recipients"):
+                    _replace_group_owners(sql)
                 if choice.table == "erased_messages":
                     changes, is_possible = _erase_again(sql, messages)
                 else:
@@ -351,6 +441,40 @@ def _copy_choices(
         except sqlite3.DatabaseError as error:
             tolerate_corruption(error, f"list of {choice.label}")
             lost.append(choice.label)
+
+
+def _clear_replaced(sql: sqlite3.Connection, kept: list[str], lost: list[str]) -> None:
+    """Clear the values that were removed or replaced, where the newer value can't be used."""
+    for each in REPLACED:
+        key, values = _shared_columns(sql, each.table, each.column)
+        if not values:
+            continue
+        same = " AND ".join(f"other.{name} = {each.table}.{name}" for name in key)
+        where = (
+            f"{each.column} NOT NULL AND EXISTS (SELECT 1 FROM newer.{each.table} other"
+            f" WHERE {same} AND other.{each.column} IS NOT {each.table}.{each.column})"
+        )
+        try:
+            with sql:
+                sql.execute(each.cleanup.format(rows=f"main.{each.table} WHERE {where}"))
+                change = f"UPDATE main.{each.table} SET {each.column} = NULL WHERE {where}"
+                if sql.execute(change).rowcount:
+                    kept.append(each.label)
+        except sqlite3.DatabaseError as error:
+            tolerate_corruption(error, f"list of {each.label}")
+            lost.append(each.label)
+
+
+def _replace_group_owners(sql: sqlite3.Connection) -> None:
+    """Give each group DM to its newer owner, or else to its oldest recipient."""
+    sql.execute(
+        "UPDATE main.channels SET owner_id = coalesce("
+        " (SELECT r.user_id FROM main.recipients r JOIN newer.channels c ON c.id = r.channel_id"
+        " WHERE r.channel_id = channels.id"
+        " ORDER BY r.user_id IS NOT c.owner_id, r.joined_at_ms LIMIT 1), owner_id)"
+        f" WHERE type = {ChannelType.GROUP_DM:d}"
+        " AND owner_id IS NOT (SELECT c.owner_id FROM newer.channels c WHERE c.id = channels.id)"
+    )
 
 
 def _is_understood(sql: sqlite3.Connection, choice: Choice, *, is_rollback: bool) -> bool:
@@ -443,7 +567,7 @@ def _erase_again(sql: sqlite3.Connection, messages: Path | None) -> tuple[int, b
 
 def _select_stored(messages: Path, keys: Iterable[tuple[int, int]]) -> list[tuple[int, int]]:
     with (
-        lmdb.open(str(messages.parent), readonly=True, lock=False, max_dbs=16) as env,
+        lmdb.open(str(messages), subdir=False, readonly=True, lock=False, max_dbs=16) as env,
         env.begin() as txn,
     ):
         table = env.open_db(b"messages", txn=txn, create=False)
@@ -502,13 +626,3 @@ def _shared_columns(
 def _columns(sql: sqlite3.Connection, side: str, table: str) -> dict[str, bool]:
     """Return whether each column is part of the primary key. Empty if there is no such table."""
     return {row[1]: bool(row[5]) for row in sql.execute(f"PRAGMA {side}.table_info({table})")}
-
-
-def _raise_alert(restored: Path, text: str, remedy: str) -> None:
-    try:
-        with closing(sqlite3.connect(restored)) as sql, sql:
-            if _columns(sql, "main", "alerts"):
-                alert = "restore", text, f"{remedy} Then clear this alert.", int(time.time() * 1000)
-                sql.execute("REPLACE INTO alerts VALUES (?, ?, ?, ?, 0)", alert)
-    except sqlite3.DatabaseError as error:
-        tolerate_corruption(error, "list of alerts")

@@ -20,7 +20,7 @@ def find_damaged_stores(backup: Path, *, check_messages: bool = True) -> tuple[s
     """Return the damaged files. Without `check_messages`, only the log's structure counts."""
     is_intact = {
         METADATA_FILE: is_metadata_intact(backup),
-        MESSAGES_FILE: _is_log_intact(backup, check_messages=check_messages),
+        MESSAGES_FILE: is_log_intact(backup, check_messages=check_messages),
         KEY_FILE: is_key_intact(backup),
     }
     return tuple(name for name in is_intact if not is_intact[name])
@@ -58,7 +58,8 @@ def count_missing_messages(backup: Path) -> int:
     return (gaps.missing or 1) if gaps.needs_repair else 0
 
 
-def _is_log_intact(backup: Path, *, check_messages: bool) -> bool:
+def is_log_intact(backup: Path, *, check_messages: bool) -> bool:
+    """Return whether LMDB can read a directory's log, and optionally every message in it."""
     with closing(PageFile(backup / MESSAGES_FILE)) as file:
         if file.has_other_layout() or b"recent" in _read_tables(file):
             return True  # The scan knows neither that, nor the replica of Cassandra's first format.

@@ -38,9 +38,17 @@ from hearth.store.backups.carry_over import (
     readonly_uri,
     unpublish_channels,
 )
-from hearth.store.backups.choices import descends_from, keep_choices, record_gap
+from hearth.store.backups.choices import (
+    descends_from,
+    find_fork,
+    keep_choices,
+    keep_revocations,
+    record_gap,
+)
 from hearth.store.backups.damage import count_missing_messages, find_damaged_stores
+from hearth.store.backups.edits import EDITS_NOT_KEPT, keep_edits
 from hearth.store.backups.offline import count_contents
+from hearth.store.backups.restrictions import RESTRICTIONS_NOT_KEPT, keep_restrictions
 from hearth.store.data_directory import POSTGRES_ID_FILE, RESTORE_DIR
 from hearth.store.files.bucket import BucketListing, S3Bucket
 from hearth.store.files.bucket_claim import (
@@ -257,10 +265,8 @@ def finalize_restore(
     _keep_write_offs(stage, manifest)
     deleted = _reapply_deletions(stage, newer)
     made_at = datetime.fromisoformat(manifest.made_at).timestamp()
-    later = [data for data in newer if _written_at(data) > made_at and descends_from(data, made_at)]
-    sources = [_metadata_uri(data) for data in sorted(later, key=_written_at)]
     log = None if MESSAGES_FILE in manifest.damaged_stores else stage / MESSAGES_FILE
-    choices = keep_choices(stage / METADATA_FILE, log, sources)
+    choices = _keep_decisions(stage, log, newer, made_at)
     record_gap(stage, made_at, *newer)
     mark_as_restored(stage / METADATA_FILE)
     choices += carry_refresh_tokens(stage / METADATA_FILE, *map(_metadata_uri, newer))
@@ -273,6 +279,25 @@ def finalize_restore(
         with StoredMetadata(stage, metadata).edit() as sql:
             keyspace_at(stage, messages, map_size_bytes).move_from_disk(sql)
     return deleted, choices + retention
+
+
+def _keep_decisions(
+    stage: Path, log: Path | None, newer: Sequence[Path], made_at: float
+) -> list[str]:
+    """Carry over restrictions, users' choices and edits. Return the lines for the operator."""
+    restored = stage / METADATA_FILE
+    later = sorted((data for data in newer if _written_at(data) > made_at), key=_written_at)
+    sources = [_metadata_uri(data) for data in later if descends_from(data, made_at)]
+    if not later:
+        return [RESTRICTIONS_NOT_KEPT, *keep_choices(restored, log, []), EDITS_NOT_KEPT]
+    newest, uri = later[-1], _metadata_uri(later[-1])
+    key = (stage / KEY_FILE).read_bytes()
+    fork = find_fork(newest, made_at)
+    lines = keep_restrictions(restored, uri, key, continues=fork is None)
+    lines += keep_choices(restored, log, sources)
+    if fork is not None:
+        keep_revocations(restored, log, uri, fork)
+    return lines + keep_edits(restored, log, newest, uri)
 
 
 def _keep_write_offs(stage: Path, manifest: BackupManifest) -> None:

@@ -34,7 +34,9 @@ from hearth.store.backups.carry_over import (
     readonly_uri,
     unpublish_channels,
 )
-from hearth.store.backups.choices import descends_from, keep_choices, record_gap
+from hearth.store.backups.choices import find_fork, keep_choices, keep_revocations, record_gap
+from hearth.store.backups.edits import keep_edits
+from hearth.store.backups.restrictions import keep_restrictions
 from hearth.store.data_directory import PLAN_FILE, RESTORE_DIR
 from hearth.store.filesystem import (
     fsync_dir,
@@ -193,8 +195,13 @@ def commit(data: Path, plan: RecoveryPlan) -> None:
     if key is not None and carry_deletions(*stores, key) is None:
         updated = replace(updated, returned=replace(plan.returned, authors=True))
     if key is not None:  # Otherwise, the confirmation has said that nothing is kept.
-        newer = [stores[0]] if descends_from(data, plan.made_at) else []
-        keep_choices(stores[1], data / STAGING_DIR / MESSAGES_FILE, newer, expects_newer=True)
+        fork = find_fork(data, plan.made_at)
+        log = data / STAGING_DIR / MESSAGES_FILE
+        keep_restrictions(stores[1], stores[0], key, continues=fork is None)
+        keep_choices(stores[1], log, [stores[0]] if fork is None else [], expects_newer=True)
+        if fork is not None:
+            keep_revocations(stores[1], log, stores[0], fork)
+        keep_edits(stores[1], log, data, stores[0])
     carry_refresh_tokens(stores[1], *([] if key is None else [stores[0]]))
     postpone_retention(stores[1], *([] if key is None else [stores[0]]))
     carry_stamps(*stores)

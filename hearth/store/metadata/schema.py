@@ -60,7 +60,13 @@ from hearth.store.metadata.queries.oauth import (
     INTEGRATIONS,
     SIGNING_KEYS,
 )
-from hearth.store.metadata.queries.operator import ALERTS, OPERATOR_LOG, STATISTICS, STORED_SETTINGS
+from hearth.store.metadata.queries.operator import (
+    ALERTS,
+    KEPT_RESTRICTIONS,
+    OPERATOR_LOG,
+    STATISTICS,
+    STORED_SETTINGS,
+)
 from hearth.store.metadata.queries.outbox import OUTBOX, STREAM_POSITIONS
 from hearth.store.metadata.queries.polls import OPEN_POLLS
 from hearth.store.metadata.queries.read_states import MENTIONS, READ_STATES
@@ -124,6 +130,7 @@ TABLES: tuple[Table[Any], ...] = (
     RECIPIENTS,
     OPERATOR_LOG,
     ALERTS,
+    KEPT_RESTRICTIONS,
     STORED_SETTINGS,
     STATISTICS,
     EMOJIS,

@@ -41,12 +41,14 @@ from hearth.store.backups.carry_over import (
 )
 from hearth.store.backups.choices import keep_choices, record_gap
 from hearth.store.backups.damage import find_damaged_stores
+from hearth.store.backups.edits import keep_edits
 from hearth.store.backups.offline import (
     copy_verified,
     create_offline_backup,
     get_bucket_url,
     link_blobs,
 )
+from hearth.store.backups.restrictions import keep_restrictions
 from hearth.store.database_owner import require_own_database
 from hearth.store.filesystem import FileCopier, digest_file, fsync_dir, read_or_empty, write_durably
 from hearth.store.messages.backend import read_keyspace_id
@@ -220,10 +222,13 @@ def _back_up_and_plan(
         if metadata.address is not None:
             older = work_dir / METADATA_FILE
             copy_verified(copier, snapshot / METADATA_FILE, older)
-        is_lost = carry_deletions(newer, older, (data / KEY_FILE).read_bytes()) is None
-        log = None if MESSAGES_FILE in damaged else snapshot / MESSAGES_FILE
+        key = (data / KEY_FILE).read_bytes()
+        is_lost = carry_deletions(newer, older, key) is None
+        log = None if MESSAGES_FILE in damaged else staging_paths(data)[MESSAGES_FILE]
         choices = [f"{name} was already damaged before the upgrade." for name in damaged]
+        choices += keep_restrictions(older, newer, key, is_rollback=True)
         choices += keep_choices(older, log, [newer], expects_newer=True, is_rollback=True)
+        choices += keep_edits(older, log, work_dir / "kept", newer)
         choices += carry_refresh_tokens(older, newer)
         carry_stamps(newer, older)
         retention = postpone_retention(older, newer) + unpublish_channels(older, newer)

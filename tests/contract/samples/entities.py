@@ -6,6 +6,7 @@ from typing import Any
 import msgspec
 from msgspec import Struct
 
+from hearth.core.backups.restrictions import KeptRestriction
 from hearth.core.bots.application_emojis import ApplicationEmoji
 from hearth.core.bots.commands.models import (
     ApplicationCommand,
@@ -516,6 +517,16 @@ departure = Departure(
 )
 ban_sweep = BanSweep(guild_id=GUILD, user_id=BOB, oldest=1, newest=1 << 62, action_id=950)
 
+kept_restriction = KeptRestriction(
+    id=970,
+    kind="thread_member",
+    guild_id=GUILD,
+    user_id=BOB,
+    target_id=930,
+    name="Café",
+    backup="{}",
+    kept="[]",
+)
 alert = Alert(key="disk", text="It is full.", remedy="Free it.", raised_at_ms=5, mailed_at_ms=6)
 MAINTENANCE = [
     StoredSettings(id=1, revision=3, content=b"sealed"),
@@ -752,6 +763,7 @@ ENTITIES: list[Struct] = [
     entry,
     operator_entry,
     alert,
+    kept_restriction,
     *MAINTENANCE,
     application_emoji,
     request_log,
@@ -836,6 +848,7 @@ async def stored_entities(directory: SqlMetadataStore) -> list[Struct]:
     for private in await directory.open_dms(ANN):
         found += [private.channel, *private.recipients]
     found += [*await directory.operator_log(10), *await directory.alerts()]
+    found += await directory.kept_restrictions([kept_restriction.id])
     found += [
         *filter(None, [await directory.stored_settings()]),
         *await directory.statistics_samples(),

@@ -14,7 +14,12 @@ from tests.support.e2e.browser import WebUser, navigate
 from tests.support.e2e.console import TASK_MS, console, prove
 from tests.support.e2e.restore import Owner
 from tests.support.harness import PASSWORD, Server, poll_until
-from tests.support.integration.console_restore import back_up
+from tests.support.integration.console_restore import (
+    back_up,
+    confirmation,
+    run_restarting_step,
+    step,
+)
 from tests.support.integration.rollback import good
 from tests.support.integration.self_upgrade import MIGRATION, Machine
 from tests.support.variants import variants
@@ -165,3 +170,31 @@ async def test_an_owner_rolls_an_upgrade_back(
         assert owner.inspector.faults == []
     finally:
         assert await asyncio.to_thread(server.stop) == 0
+
+
+async def test_an_operator_lifts_what_a_restore_has_kept(
+    server: Server, browser: Browser, tmp_path: Path
+) -> None:
+    guild = str(server.guild("Garden", "ann")[0])
+    for name in ("dana", "erin"):
+        server.admin_call("create_user", {"username": name})
+        server.join(int(guild), name)
+    backup = await back_up(server, tmp_path / "place")
+    for name in ("dana", "erin"):
+        server.admin_call("add_ban", {"guild": guild, "user": name})
+    server.admin_call("change_server_settings", {"values": {"discovery.enabled": False}})
+    await step(server, "prepare", **backup)
+    await run_restarting_step(server, "restore", **confirmation(server))
+    owner = Owner(page := await console(browser, server, "backups"))
+    await owner.sees("dana in Garden")
+    await owner.look("restrictions")
+    await owner.press("Lift: dana in Garden")
+    await prove(page)
+    await expect(page.get_by_role("cell", name="dana in Garden")).to_have_count(0)
+    await page.get_by_label("Kind", exact=True).select_option("ban")
+    await owner.press("Lift all")
+    await owner.sees("Lift 1 restriction?")
+    await owner.press("Lift all")
+    await expect(page.get_by_role("cell", name="erin in Garden")).to_have_count(0)
+    await expect(page.get_by_role("cell", name="discovery.enabled").first).to_be_visible()
+    assert server.admin_call("list_bans_as_operator", {"guild": guild})["bans"] == []

@@ -103,6 +103,8 @@ SOCKET: dict[str, dict[str, Any]] = {
     "show_server_settings": {},
     "confirm_clock": {},
     "confirm_data": {},
+    "list_kept_restrictions": {},
+    "decide_kept_restrictions": {"lift": True},
     "get_server_retention": {},
     "preview_server_retention": RETENTION,
     "set_server_retention": RETENTION,

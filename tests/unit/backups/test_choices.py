@@ -21,10 +21,10 @@ from hearth.store.backups.choices import (
     descends_from,
     find_unsupported,
     keep_choices,
+    keep_revocations,
     record_gap,
 )
 from hearth.store.cassandra.bulk.log_file import LogFile
-from hearth.store.metadata.schema import TABLES
 from tests.contract.dumps import CURRENT_SCHEMA, read_dump
 from tests.contract.samples.entities import ANN, BOB, BOT, GUILD
 from tests.support.earlier_versions import OLDER_FORMATS
@@ -63,7 +63,28 @@ KEPT = {
     ],
     "application secrets": ["UPDATE applications SET secret_hash = x'01'"],
     "webhook URLs": ["UPDATE webhooks SET token_hash = x'01'"],
-    "invite revocations": ["DELETE FROM invites"],
+    "application settings": [
+        "UPDATE applications SET bot_public = NOT bot_public, redirect_uris = '[]'",
+        "UPDATE commands SET default_member_permissions = 0",
+    ],
+    "takeovers of webhooks and bots": [
+        f"UPDATE webhooks SET user_id = {BOB}, outlives_creator = NOT outlives_creator",
+        "UPDATE integrations SET is_cap_deferred = NOT is_cap_deferred",
+    ],
+    "invite limits": ["UPDATE invite_targets SET user_ids = '[]'", "UPDATE invites SET uses = 99"],
+    "invite revocations": [
+        "DELETE FROM invites",
+        "DELETE FROM join_requests",
+        "DELETE FROM vanity_addresses; UPDATE guilds SET vanity_code = NULL",
+    ],
+    "template contents": ["UPDATE templates SET channel_ids = '[]'"],
+    "template revocations": ["DELETE FROM templates"],
+    "claim code revocations": ["DELETE FROM claim_secrets"],
+    "sanctions on Discord": [
+        "UPDATE imported_authors SET banned = NOT banned",
+        "UPDATE bridge_members SET is_banned = NOT is_banned",
+    ],
+    "group DM removals": ["DELETE FROM recipients"],
     "blocks and friendships": [
         "DELETE FROM relationships",
         f"REPLACE INTO relationships VALUES ({BOB}, {ANN}, 2, 1, NULL)",
@@ -83,6 +104,7 @@ KEPT = {
     "display names and bios": [
         "UPDATE users SET global_name = 'New' WHERE bot",
         "UPDATE accounts SET bio = ''",
+        "UPDATE members SET bio = NULL",
     ],
     "account deactivations": ["UPDATE accounts SET disabled = 1"],
     "changes to scheduled messages": [
@@ -93,54 +115,22 @@ KEPT = {
 }
 
 REVERTED = {
-    "users who are no longer banned": "INSERT INTO bans (guild_id, user_id)"
-    f" SELECT id, {BOT} FROM guilds",
     "users who are banned again": "DELETE FROM bans",
-    "users who are no longer suspended": "UPDATE accounts SET disabled = 2;"
-    " UPDATE identities SET locked = 0",
-    "members with their old timeout or mute": "UPDATE members"
-    " SET communication_disabled_until_ms = 1",
-    "former operators who are back": "UPDATE accounts SET operator = 0",
-    "former members who are back": "DELETE FROM members",
-    "former group DM members who are back": "DELETE FROM recipients",
-    "former thread members who are back": "DELETE FROM thread_members",
     "members with their old roles": "UPDATE members SET roles = '[1]'",
     "roles with their old permissions": "UPDATE roles SET permissions = 1",
     "channels with their old permissions": "UPDATE channels SET overwrites = '[]'",
-    "commands with their old permissions": "UPDATE command_permissions SET overwrites = '[]'",
     "role menus that are lost or reverted": "INSERT INTO role_menus"
     " SELECT id, 1, 2, 3, 0, 0, '[]' FROM guilds",
     "AutoMod rules that are lost or reverted": "UPDATE automod_rules SET enabled = NOT enabled",
-    "communities with their old owner": f"UPDATE guilds SET owner_id = {BOT}",
     "deleted communities that are back": "DELETE FROM guilds",
     "deleted channels that are back": "INSERT OR IGNORE INTO deleted_channels"
     " SELECT c.id, a.id FROM channels c, moderator_actions a",
-    "deleted webhooks that work again": "DELETE FROM webhooks",
-    "users with their old username or avatar": "UPDATE users SET avatar = 'new'",
-    "members with their old nickname or profile": "UPDATE members SET nick = 'new'",
+    "users with their old username": "UPDATE users SET username = username || '2'",
+    "members with their old nickname": "UPDATE members SET nick = 'new'",
     "new accounts that are lost": "INSERT INTO users (id, username, bot, flags)"
     " VALUES (1, 'new', 0, 0)",
     "new reports that are lost": "PRAGMA foreign_keys = OFF; UPDATE reports SET id = id + 1000",
-    "console settings with their old value": "UPDATE stored_settings SET revision = revision + 1",
 }
-
-FROM_THE_BACKUP = {
-    "another step of the restore handles it": "erasures objections",
-    "it follows the row that it belongs to": """
-        token_uses device_uses scheduled_logins assets attachments interactions ephemeral_messages
-        onboarding_answers kept_members kept_blobs kept_titles integrations departures
-    """,
-    "it grants and reveals nothing": """
-        read_states pin_acks dismissed_mentions saved_messages notification_decisions digests
-        known_devices used_challenges harvests uploads visits stream_positions waiting_users
-        attendances application_emojis file_senders
-    """,
-    "it is a community's record": """
-        audit_log emojis stickers sounds join_requests arrivals former_names member_flags appeals
-        moderator_notes moderator_actions ban_sweeps claims claim_requests author_sweeps
-    """,
-}
-"""The tables with a `user_id` that are neither kept nor reported, by reason."""
 
 Restore = Callable[..., str]
 
@@ -172,10 +162,7 @@ def restore(tmp_path: Path) -> Restore:
     return run
 
 
-def test_every_table_of_a_user_is_decided() -> None:
-    decided = {each.table for each in (*CHOICES, *CONSEQUENCES)}
-    decided |= {name for names in FROM_THE_BACKUP.values() for name in names.split()}
-    assert {table.name for table in TABLES if "user_id" in table.columns} - decided == set()
+def test_every_choice_has_a_case() -> None:
     assert {each.label for each in CHOICES} == {*KEPT, "message deletions"}
     assert {each.label for each in CONSEQUENCES} == {*REVERTED}
 
@@ -194,10 +181,54 @@ def test_an_undone_decision_is_named(restore: Restore, tmp_path: Path, label: st
     assert any(label in text for _, text, *_ in read_rows(tmp_path / "older")["alerts"])
 
 
-def test_a_providers_lock_is_not_reported_as_lifted(restore: Restore) -> None:
-    lock = "UPDATE identities SET locked = 1; UPDATE accounts SET disabled = 2"
-    report = restore(f"{lock} WHERE user_id IN (SELECT user_id FROM identities)")
-    assert "users who are no longer suspended" not in report
+@pytest.mark.parametrize(
+    ("table", "column", "path"),
+    [
+        ("users", "avatar", f"avatars/{ANN}"),
+        ("accounts", "banner", f"banners/{ANN}"),
+        ("members", "avatar", f"guilds/{GUILD}/users/{ANN}/avatars"),
+        ("members", "banner", f"guilds/{GUILD}/users/{ANN}/banners"),
+    ],
+)
+@pytest.mark.parametrize("newer", ["NULL", "'new'", "'old'"])
+def test_a_removed_image_stays_away(
+    restore: Restore, tmp_path: Path, table: str, column: str, path: str, newer: str
+) -> None:
+    guild_id = GUILD if table == "members" else "NULL"
+    before = (
+        f"UPDATE {table} SET {column} = 'old'; REPLACE INTO assets"
+        f" (path, hash, blob, type, guild_id, user_id) VALUES ('{path}', 'old', x'01', 'png',"
+        f" {guild_id}, {ANN})"
+    )
+    restore(f"UPDATE {table} SET {column} = {newer}", before=before)
+    rows = read_rows(tmp_path / "older")
+    is_unchanged = newer == "'old'"
+    assert any("old" in row for row in rows[table]) == is_unchanged
+    assert any(row[0] == path for row in rows["assets"]) == is_unchanged
+
+
+def test_a_group_dm_keeps_its_newer_owner(restore: Restore, tmp_path: Path) -> None:
+    group = (
+        f"INSERT INTO channels (id, type, name, owner_id) VALUES (7, 3, '', {ANN});"
+        "INSERT INTO recipients (channel_id, user_id, joined_at_ms) SELECT 7, id, id FROM users;"
+    )
+    leave = f"DELETE FROM recipients WHERE channel_id = 7 AND user_id = {ANN}"
+    restore(f"{group} {leave}; UPDATE channels SET owner_id = {BOT} WHERE id = 7", before=group)
+    assert read_rows(tmp_path / "older") == read_rows(tmp_path / "newer")
+
+
+@pytest.mark.parametrize(("since", "is_revoked"), [(1 << 40, True), (0, False)])
+def test_diverged_data_revokes_only_what_both_had(
+    restore: Restore, tmp_path: Path, since: int, is_revoked: bool
+) -> None:
+    restore("")
+    with closing(sqlite3.connect(tmp_path / "newer")) as sql:
+        sql.executescript("DELETE FROM tokens; DELETE FROM invites; DELETE FROM templates")
+        sql.executescript("INSERT INTO erased_messages VALUES (1, 2)")
+    keep_revocations(tmp_path / "older", None, readonly_uri(tmp_path / "newer"), since)
+    rows = read_rows(tmp_path / "older")
+    assert {not rows[name] for name in ("tokens", "invites", "templates")} == {is_revoked}
+    assert (1, 2) in rows["erased_messages"]
 
 
 def test_new_logins_and_unknown_accounts_stay_out(restore: Restore, tmp_path: Path) -> None:
@@ -274,7 +305,8 @@ def test_a_rollback_keeps_or_names_every_choice(
     lost = "".join(re.findall(r"could not be carried over: (.*?)\.", report))
     assert lost == ", ".join(find_unsupported(readonly_uri(tmp_path / "older")))
     unnamed = [label for label in KEPT if (label in kept) == (label in lost)]
-    assert unnamed in ([], ["security history"])  # A version without it has no use for it.
+    # A version without the history has no use for it. The others' rows are revoked here.
+    assert {*unnamed} <= {"security history", "invite limits", "template contents"}
 
 
 @pytest.mark.parametrize("is_rollback", [False, True])

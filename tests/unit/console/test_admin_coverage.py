@@ -15,6 +15,7 @@ INSTEAD = {
     "create_bot_for": ("bot create",),
     "export_guild_for_download": ("guild export",),
     "read_guild_messages": ("messages", "message show"),
+    "decide_kept_restrictions": ("restriction lift", "restriction keep"),
     "start_task": ("search rebuild", "stats", "check", "compact"),
     "steer_import": ("import start", "import resume", "import finish"),
     "steer_author_as_operator": tuple(

@@ -37,7 +37,8 @@ def keys_of(file: Path) -> set[str]:
 def test_each_alert_has_a_remedy() -> None:
     sources = ROOT.glob("hearth/[!w]*/**/*.py")
     keys = {key for file in sources if "raise_alert(" in file.read_text() for key in keys_of(file)}
-    keys |= {"public-archive", "restore"}  # A restore writes these directly to the database.
+    # A restore writes these directly to the database.
+    keys |= {"public-archive", "restore", "restore-settings"}
     table = (PAGES / "server/remedies.ts").read_text()
     assert keys | service_alerts.ALERT_KEYS == set(
         re.findall(r'^  "([a-z-]+)": ', table, re.MULTILINE)

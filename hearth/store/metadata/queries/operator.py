@@ -1,5 +1,8 @@
 """SQL for the operator's counts, lists and log."""
 
+from collections.abc import Collection
+
+from hearth.core.backups.restrictions import KeptRestriction, NamedRestriction
 from hearth.core.operator.maintenance import StatisticsSample, StoredSettings
 from hearth.core.operator.models import Alert, OperatorLogEntry
 from hearth.core.operator.ports import AccountListRow, GuildListRow, OperatorListRow, ServerTotals
@@ -9,6 +12,7 @@ from hearth.store.metadata.tables import Table
 
 OPERATOR_LOG = Table(OperatorLogEntry, "operator_log", ids=["id"])
 ALERTS = Table(Alert, "alerts", ["key"])
+KEPT_RESTRICTIONS = Table(KeptRestriction, "kept_restrictions")
 STORED_SETTINGS = Table(StoredSettings, "stored_settings")
 STATISTICS = Table(StatisticsSample, "figures", ["step_s", "slot"])
 
@@ -83,6 +87,23 @@ class OperatorQueries(BaseQueries):
     async def alerts(self) -> list[Alert]:
         """Return all alerts by key, also those that were cleared."""
         return await self._few(ALERTS, "ORDER BY key")
+
+    async def kept_restrictions(self, ids: Collection[int]) -> list[KeptRestriction]:
+        """Return some of the restrictions that restores have kept, by ID."""
+        groups = await self._database.read(lambda c: KEPT_RESTRICTIONS.group_by(c, "id", ids))
+        return [row for id in sorted(groups) for row in groups[id]]
+
+    async def named_restrictions(self, guild_id: int | None) -> list[NamedRestriction]:
+        """Return the kept restrictions of one guild or of the whole server, by ID."""
+        columns = ["k.id", "k.kind", "k.name", "u.username", "g.name"]
+        source = (
+            "FROM kept_restrictions k LEFT JOIN users u ON u.id = k.user_id"
+            f" LEFT JOIN guilds g ON g.id = k.guild_id WHERE {is_live_sql('k.guild_id')}"
+        )
+        values = [] if guild_id is None else [guild_id]
+        source += " AND k.guild_id = ?" * len(values) + " ORDER BY k.id"
+        rows = await self._database.read(lambda c: c.bulk(columns, source, values))
+        return [NamedRestriction(*row) for row in rows]
 
     async def operators(self) -> list[OperatorListRow]:
         """Return the operators, by ID."""

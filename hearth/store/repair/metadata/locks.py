@@ -4,6 +4,7 @@ Each lock is an ordinary setting, so that the usual controls lift it.
 """
 
 # ruff: noqa: S608
+import sqlite3
 from collections.abc import Iterable
 from contextlib import suppress
 from typing import NamedTuple
@@ -27,6 +28,15 @@ MAX_NAMES = 20
 
 _PAUSE_END_MS = 4_102_444_800_000
 """The year 2100."""
+
+# A restore uses these changes too, if the data that it replaces has a damaged table.
+HIDE_CHANNEL = "overwrites = hide_channel(overwrites, guild_id), published = 0"
+PAUSE_INVITES = f"invites_disabled_until_ms = {_PAUSE_END_MS}"
+NO_PERMISSIONS = "permissions = 0"
+READ_ONLY_MEMBER = (
+    f"roles = '[]', temporary = 0, holds = holds | {Hold.QUEUE}"
+    " * (user_id <> (SELECT owner_id FROM guilds WHERE id = guild_id))"
+)
 
 
 class Lock(NamedTuple):
@@ -86,7 +96,6 @@ _HIDES_FROM_ROLE = (
     f" AND value ->> 'id' <> guild_id AND value ->> 'deny' & {P.VIEW_CHANNEL:d})"
 )
 _MAY_SHOW_DELETED = may_show_deleted("true")
-_HIDE_CHANNEL = "overwrites = hide_channel(overwrites, guild_id), published = 0"
 _DOUBTED_DEPARTURE = f"(guild_id, user_id) IN {_doubted('departures', 'guild_id, user_id')}"
 _IS_BANNED = "(guild_id, user_id) IN (SELECT guild_id, user_id FROM bans)"
 _UNCERTAIN_PRIVACY = (
@@ -175,7 +184,7 @@ LOCKS = (
     ),
     Lock(
         "guilds",
-        f"invites_disabled_until_ms = {_PAUSE_END_MS}",
+        PAUSE_INVITES,
         "Communities with paused invites",
         "The owner should check the bans, members, rules and AutoMod, and then end the pause under"
         " Community settings → Raid protection.",
@@ -183,7 +192,7 @@ LOCKS = (
     ),
     Lock(
         "channels",
-        _HIDE_CHANNEL,
+        HIDE_CHANNEL,
         "Hidden channels that may have been deleted, or may have deleted threads",
         "Only administrators can see them. The owner should first delete again whatever was"
         " deleted, and then check the others' age restrictions and edit their permissions.",
@@ -191,7 +200,7 @@ LOCKS = (
     ),
     Lock(
         "channels",
-        _HIDE_CHANNEL,
+        HIDE_CHANNEL,
         "Channels that only administrators can see",
         "The owner should check the members' roles, and then edit each channel's permissions.",
         f"{_OPEN_CHANNEL} AND {_MAY_SHOW_DELETED} IS NOT TRUE"
@@ -213,7 +222,7 @@ LOCKS = (
     ),
     Lock(
         "roles",
-        "permissions = 0",
+        NO_PERMISSIONS,
         "Roles without permissions",
         "The owner can set their permissions and order under Community settings → Roles.",
     ),
@@ -227,8 +236,7 @@ LOCKS = (
     ),
     Lock(
         "members",
-        f"roles = '[]', temporary = 0, holds = holds | {Hold.QUEUE}"
-        " * (user_id <> (SELECT owner_id FROM guilds WHERE id = guild_id))",
+        READ_ONLY_MEMBER,
         "Members who have no roles and can only read",
         "A moderator can let them in under Community settings → Raid protection.",
     ),
@@ -333,11 +341,16 @@ LOCKS = (
 )
 
 
+def define_lock_functions(sql: sqlite3.Connection) -> None:
+    """Define the SQL functions that the locks' changes call."""
+    sql.create_function("hide_channel", 2, _hide_channel)
+    sql.create_function("restrict_contact", 2, _restrict_contact)
+
+
 def apply_locks(draft: Draft, locks: Iterable[Lock]) -> list[AppliedLock]:
     """Apply the locks, and describe those that have affected anything."""
     sql = draft.sql
-    sql.create_function("hide_channel", 2, _hide_channel)
-    sql.create_function("restrict_contact", 2, _restrict_contact)
+    define_lock_functions(sql)
     sql.execute(f"INSERT OR IGNORE INTO settings SELECT id, {JSON_SETTINGS}, x'' {_PRIVATE_USERS}")
     applied: list[AppliedLock] = []
     for lock in locks:

@@ -297,6 +297,7 @@ POLICIES = {
     ),
     "operator_log": _content("operator log entries", quotes_users=True),
     "alerts": Policy("alerts"),
+    "kept_restrictions": _transient("list entries of restrictions that a restore has kept"),
     "figures": _bookkeeping("statistics"),
     "cursors": Policy("positions of background work", f"b.consumer NOT LIKE '{PURGE_MARKER}%'"),
     "outbox": _transient("unfinished steps of changes", _REPEAT_DELETIONS),

@@ -14,6 +14,7 @@ import { ask, Buttons, FormDialog, Loaded, Page, Part, Table, Tag } from "../pie
 import type { Name, Settings } from "./fields.ts";
 import { ACCESS, type Kind, KINDS } from "./places.ts";
 import { Restore } from "./Restore.tsx";
+import { Restrictions } from "./Restrictions.tsx";
 import { createSettings, SettingsForm, type StoredSettings } from "./SettingsForm.tsx";
 import { type Backup, createServer, type Server, type ServerState } from "./state.ts";
 import { Alert, Command, moment, needsTakeOver, TakeOverButton, TaskButton, TaskResult } from "./tasks.tsx";
@@ -47,6 +48,7 @@ export default function Backups(): JSX.Element {
   );
   return (
     <Page title={consoleFrame.names.backups} intro={text.intro}>
+      <Restrictions />
       <Loaded call={server}>
         {(state) => (
           <Show when={hasList(state())}>

@@ -15,7 +15,7 @@ export function ConfirmLoss(props: { title: string; action: string; since: strin
     <FormDialog bad title={props.title} action={props.action} waiting={!sure()} run={props.run} onClose={props.onClose}>
       <b>{text.confirm.lost({ time: props.since })}</b>
       <ul class={styles.losses}>
-        <For each={[props.otherServer ? text.confirm.allBack : text.confirm.back, ...(props.more ?? []), text.confirm.kept, ...(props.afterwards ?? [])]}>{(one) => <li>{one}</li>}</For>
+        <For each={[props.otherServer ? text.confirm.allBack : text.confirm.staysStrict, ...(props.more ?? []), text.confirm.kept, ...(props.afterwards ?? [])]}>{(one) => <li>{one}</li>}</For>
       </ul>
       <Switch label={text.confirm.sure} checked={sure()} onChange={setSure} />
     </FormDialog>

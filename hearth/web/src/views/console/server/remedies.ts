@@ -43,6 +43,8 @@ const OF_ALERT: Record<string, Remedy[]> = {
   "retention": [{ words: "retention", page: "retention" }],
   "public-archive": [],
   "restore": [],
+  "restore-restrictions": [backups],
+  "restore-settings": [{ words: "settings", page: "settings" }],
   "other-copy": [],
   "passkey-domain": [{ words: "people", page: "people" }],
   "undo-period": [{ words: "settings", page: "settings" }],

@@ -1,0 +1,140 @@
+"""Keeps what authors took out of their messages from returning with a restore or rollback."""
+
+import logging
+import sqlite3
+from collections.abc import Generator, Iterator
+from contextlib import closing, contextmanager, suppress
+from pathlib import Path
+
+import lmdb
+from msgspec.structs import replace
+
+from hearth.core.backups.manifest import MESSAGES_FILE
+from hearth.core.messages.models import Message, MessageFlag
+from hearth.core.messages.record import (
+    CorruptRecordError,
+    add_checksum,
+    decode_record,
+    encode_record,
+    verify_checksum,
+)
+from hearth.store.backups.carry_over import tolerate_corruption
+from hearth.store.backups.damage import is_log_intact
+from hearth.store.messages.swap import DATA_FILE
+from hearth.store.messages.tables import message_key
+from hearth.store.sql.sqlite_tools import column_names
+
+logger = logging.getLogger(__name__)
+
+EDITS_NOT_KEPT = "Later edits of messages are undone."
+
+_EDITED_FIELDS = (
+    "content",
+    "edited_at_ms",
+    "mention_everyone",
+    "mentions",
+    "mention_roles",
+    "embeds",
+    "stickers",
+    "components",
+    "public",
+)
+
+
+def keep_edits(restored: Path, log: Path | None, newer: Path, newer_uri: str) -> list[str]:
+    """Repeat the edits of the directory `newer` in a restored log, and in its metadata.
+
+    `newer_uri` is that directory's metadata. Return a warning if that fails. Raises OSError.
+    """
+    if log is None or not (newer / MESSAGES_FILE).exists():
+        return [EDITS_NOT_KEPT]
+    # LMDB would abort on a bad page.
+    if not is_log_intact(newer, check_messages=False):
+        return [EDITS_NOT_KEPT]
+    try:
+        file_ids = _rewrite(log, newer / MESSAGES_FILE, _read_retained(newer_uri))
+    except lmdb.Error as error:
+        logger.warning("edits not carried over reason=%s", error)
+        return [EDITS_NOT_KEPT]
+    try:
+        with closing(sqlite3.connect(restored)) as sql, sql:
+            sql.executemany("DELETE FROM attachments WHERE id = ?", [(id,) for id in file_ids])
+    except sqlite3.DatabaseError as error:
+        tolerate_corruption(error, "list of removed files")
+    return []
+
+
+def _read_retained(newer: str) -> dict[bytes, bytes]:
+    """Return the last records of the messages that moderators have deleted, by key."""
+    try:
+        with closing(sqlite3.connect(newer, uri=True)) as sql:
+            if column_names(sql, "kept_messages"):
+                rows = sql.execute("SELECT channel_id, id, record FROM kept_messages")
+                return {message_key.pack(channel_id, id): row for channel_id, id, row in rows}
+    except sqlite3.DatabaseError as error:
+        tolerate_corruption(error, "list of deleted messages")
+    return {}
+
+
+@contextmanager
+def _open(path: Path, *, write: bool = False) -> Generator[lmdb.Transaction]:
+    # In the worst case, every page is copied.
+    size = 3 * path.stat().st_size + (1 << 26)
+    # A server may still write to the newer log. Its lock keeps it from reusing pages meanwhile.
+    is_shared = path.name == DATA_FILE and path.with_name("lock.mdb").exists()
+    with lmdb.open(
+        str(path.parent if is_shared else path),
+        subdir=is_shared,
+        lock=is_shared,
+        readonly=not write,
+        map_size=size,
+        max_dbs=16,
+    ) as env:
+        table = env.open_db(b"messages", create=False)
+        with env.begin(table, write=write) as txn:
+            yield txn
+
+
+def _rewrite(log: Path, newer: Path, retained: dict[bytes, bytes]) -> list[int]:
+    """Store the edited messages. Return the IDs of the files that they have lost."""
+    with _open(log) as old_log, _open(newer) as new_log:
+        edits = [*_find_edits(old_log, new_log, retained)]
+    if not edits:
+        return []
+    file_ids: list[int] = []
+    with _open(log, write=True) as txn:
+        for before, after in edits:
+            key = message_key.pack(after.channel_id, after.id)
+            txn.put(key, add_checksum(key, encode_record(after)))
+            file_ids += (file.id for file in before.attachments if file not in after.attachments)
+    return file_ids
+
+
+def _find_edits(
+    old_log: lmdb.Transaction, new_log: lmdb.Transaction, retained: dict[bytes, bytes]
+) -> Iterator[tuple[Message, Message]]:
+    for key, stored in old_log.cursor():
+        later = new_log.get(key)
+        if later == stored or (later is None and key not in retained):
+            continue
+        with suppress(CorruptRecordError):
+            old = decode_record(verify_checksum(key, stored))
+            new = decode_record(retained[key] if later is None else verify_checksum(key, later))
+            if (edited := _with_edits(old, new)) != old:
+                yield old, edited
+
+
+def _with_edits(old: Message, new: Message) -> Message:
+    """Return a restored message with its newer text, and without the files that it has lost.
+
+    Files that an edit has added are lost like all newer uploads.
+    """
+    is_older = (new.edited_at_ms or 0) < (old.edited_at_ms or 0)
+    # A redacted copy follows its source, which may be back.
+    if is_older or new.flags & MessageFlag.SOURCE_MESSAGE_DELETED:
+        return old
+    remaining = {file.id for file in new.attachments}
+    edited = replace(old, attachments=tuple(f for f in old.attachments if f.id in remaining))
+    if new.edited_at_ms == old.edited_at_ms:
+        return edited
+    return replace(edited, **{name: getattr(new, name) for name in _EDITED_FIELDS})
