@@ -152,7 +152,7 @@ _ROWS = {
     Access.CLIENT_SECRET:       ". . . . . R R R P P X",
     Access.INTERACTIONS_URL:    ". . . . . R R R . P X",
     Access.APPLICATION_URL:     ". . . . . R R R . . X",
-    Access.WEBHOOK:             ". . . . . L L L . P E",
+    Access.WEBHOOK:             ". . . . . L L L . P X",
     Access.INVITE:              ". . . . . L L L . P E",
     Access.INSTALLED_BOT:       ". . . . . L L L . . .",
     Access.SIGNED_URL:          ". . . . . . . . . . .",
