@@ -52,7 +52,8 @@ def keep_edits(restored: Path, log: Path | None, newer: Path, newer_uri: str) ->
     if not is_log_intact(newer, check_messages=False):
         return [EDITS_NOT_KEPT]
     try:
-        file_ids = _rewrite(log, newer / MESSAGES_FILE, _read_retained(newer_uri))
+        retained = _read_retained(newer_uri)
+        file_ids = _rewrite(log, newer / MESSAGES_FILE, retained, _read_bot_ids(restored))
     except lmdb.Error as error:
         logger.warning("edits not carried over reason=%s", error)
         return [EDITS_NOT_KEPT]
@@ -62,6 +63,16 @@ def keep_edits(restored: Path, log: Path | None, newer: Path, newer_uri: str) ->
     except sqlite3.DatabaseError as error:
         tolerate_corruption(error, "list of removed files")
     return []
+
+
+def _read_bot_ids(restored: Path) -> set[int]:
+    """Return the bots. Like their deletions, their edits may be what a restore should undo."""
+    try:
+        with closing(sqlite3.connect(restored)) as sql:
+            return {id for (id,) in sql.execute("SELECT id FROM users WHERE bot")}
+    except sqlite3.DatabaseError as error:
+        tolerate_corruption(error, "list of bots")
+        return set()
 
 
 def _read_retained(newer: str) -> dict[bytes, bytes]:
@@ -95,10 +106,11 @@ def _open(path: Path, *, write: bool = False) -> Generator[lmdb.Transaction]:
             yield txn
 
 
-def _rewrite(log: Path, newer: Path, retained: dict[bytes, bytes]) -> list[int]:
+def _rewrite(log: Path, newer: Path, retained: dict[bytes, bytes], bot_ids: set[int]) -> list[int]:
     """Store the edited messages. Return the IDs of the files that they have lost."""
     with _open(log) as old_log, _open(newer) as new_log:
-        edits = [*_find_edits(old_log, new_log, retained)]
+        found = _find_edits(old_log, new_log, retained)
+        edits = [(old, new) for old, new in found if old.author_id not in bot_ids]
     if not edits:
         return []
     file_ids: list[int] = []
