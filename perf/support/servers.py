@@ -27,6 +27,8 @@ def _environment() -> dict[str, str]:
         "HEARTH_LIMITS_SCALE": "1000000",
         # Links in the messages of a measurement lead to real hosts.
         "HEARTH_PREVIEWS_ENABLED": "false",
+        # With old data, a missed backup would begin a minute into a measurement.
+        "HEARTH_BACKUPS_LOCAL": "false",
         "HEARTH_METRICS_TOKEN": METRICS_TOKEN,
         "PYTHONPYCACHEPREFIX": str(BUILD / "bytecode"),
         # Import the modules of this checkout, whatever is installed.

@@ -179,7 +179,15 @@ def test_stats_are_printed(data: Path) -> None:
     assert stats.keys() == keys
     totals = {"users": 3, "bots": 1, "guilds": 1, "channels": 4, "members": 3, "files": 0}
     assert stats["totals"] == {**totals, "invites": 0, "bans": 0, "file_bytes": 0}
-    assert stats["disk"].keys() == {"metadata", "messages", "search", "files", "cache", "other"}
+    assert stats["disk"].keys() == {
+        "metadata",
+        "messages",
+        "search",
+        "files",
+        "cache",
+        "backups",
+        "other",
+    }
     assert stats["disk"]["metadata"] > 0
     assert stats["search"].keys() == {"documents", "behind_s", "built"}
     assert {"guilds 1", "files 0 (0 bytes)"} <= set(shown(data, "stats").splitlines())

@@ -1,6 +1,8 @@
 """A real server on a data directory of the lived-in server."""
 
 from functools import cached_property
+from pathlib import Path
+from typing import Any
 
 import msgspec
 
@@ -10,6 +12,11 @@ from tests.support.lived_in.model import MANIFEST_FILE, LivedIn
 
 class LivedInServer(Server):
     """A server that knows the IDs and tokens in its data."""
+
+    def __init__(self, data: Path, **more: Any) -> None:
+        # Its data is old, so a backup and an alert would begin a minute into a test.
+        quiet: dict[str, Any] = {"HEARTH_BACKUPS_LOCAL": "false", "HEARTH_BACKUPS_EXTERNAL": "true"}
+        super().__init__(data, **(quiet | more))
 
     @cached_property
     def manifest(self) -> LivedIn:
