@@ -221,7 +221,7 @@ async def test_a_new_password_secures_an_account(
     await expect(dialog).to_contain_text("differs from the current one")
     await dialog.get_by_label("New password", exact=True).fill(NEW_PASSWORD)
     await button(dialog, "Secure account").click()
-    await remove(page, invite)
+    await expect(page.get_by_role("list", name="Removed or stopped")).to_contain_text(invite)
     assert (await thief.get("/users/@me")).status == 401
     await succeed(thief, "POST", "/auth/login", {"login": "ann", "password": NEW_PASSWORD})
 
@@ -316,7 +316,7 @@ async def test_an_operator_secures_an_account(
     browser: Browser, server: Server, clients: Callable[[str], Client]
 ) -> None:
     thief = clients("bob")
-    invite = await create_invite(thief)
+    await succeed(thief, "POST", "/applications", {"name": "Spy"})
     await succeed(thief, "PATCH", "/users/@me", {"email": ADDRESS, "password": PASSWORD})
     page = await console(browser, server, "people/bob")
     history = page.get_by_role("table", name="Recent activity")
@@ -341,8 +341,8 @@ async def test_an_operator_secures_an_account(
     await bob.get_by_label("New password", exact=True).fill(NEW_PASSWORD)
     await button(bob, "Save password").click()
     await expect(bob).to_have_url(re.compile("/settings/security/review$"))
-    await expect(button(bob, f"Remove {invite}")).to_be_visible()
+    await expect(button(bob, "Remove Spy")).to_be_visible()
 
-    await button(page, f"Remove {invite}").click()
+    await button(page, "Remove Spy").click()
     await button(page.get_by_role("dialog"), "Remove").click()
     await expect(page.get_by_text("There's nothing to review.")).to_be_visible()

@@ -243,6 +243,30 @@ async def test_a_planted_redirect_url_takes_the_logins_that_it_collected_along(a
     assert [user for user in (ANN, BOB, eve) if await metadata.get_authorization(user, id)] == [ANN]
 
 
+async def test_a_new_password_is_no_recovery_and_keeps_the_known_devices(app):
+    token = await register(app, "dan")
+    device = KnownDevice(user_id=await user_id(app), hash=b"laptop", seen_at_ms=1)
+    await app.leader.write([device])
+    await call_with_token(app, token, "update_my_user", SECURE)
+    assert device in await app.leader.metadata.list_known_devices(device.user_id)
+
+
+async def test_an_operator_removes_a_managed_link_only_by_choice(app, club):
+    await club.log_in()
+    for runtime in app.entry, *app.leaders:
+        runtime.settings.sso_only = True
+    assert (await run_admin(app, "secure_user", user="dan"))["ended"] == []
+    removed = await run_admin(app, "recover_user", user="dan", remove={"identities": True})
+    assert [item["type"] for item in removed["ended"]] == ["identity"]
+
+
+async def test_an_operator_removes_an_old_authenticator_by_choice(app):
+    await enable_totp(app, await register(app, "dan"))
+    app.clock.seconds += MONTH_S
+    await run_admin(app, "recover_user", user="dan", remove={"second_factor": True})
+    assert await app.leader.metadata.second_factor(await user_id(app)) is None
+
+
 # The second factor
 
 

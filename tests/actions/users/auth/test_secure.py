@@ -139,6 +139,19 @@ async def test_only_a_link_to_a_configured_provider_is_a_way_back_in(app, club):
     assert await field_error(app, token, "secure_my_account", body) == "METHOD_NOT_PROVEN"
 
 
+async def test_a_passkey_is_no_way_back_in_with_sso_only(app):
+    token = await register(app, "dan")
+    device, id = await add_passkey(app, token)
+    body = {
+        "password": (await prove_with_passkey(app, token, device))["proof"],
+        "keep_method_id": id,
+    }
+    for runtime in app.entry, *app.leaders:
+        runtime.settings.sso_only = True
+    app.take_events()
+    await expect_error(app, SSO_REQUIRED, token, "secure_my_account", body)
+
+
 async def test_the_proven_passkey_and_a_new_recovery_key_replace_the_password(app):
     token = await register(app, "dan")
     own, _ = await add_passkey(app, token)
