@@ -11,6 +11,7 @@ from hearth.actions.users.auth.security_emails import LoginFacts
 from hearth.actions.users.auth.sso import SsoFlowTicket, SsoSignupTicket
 from hearth.commands.doctor.findings import Finding
 from hearth.core.backups.manifest import BackupManifest
+from hearth.core.backups.restrictions import Removal
 from hearth.core.bots.commands.models import NewCommandObject
 from hearth.core.bots.components.forms import ComponentType
 from hearth.core.bots.interactions.message_metadata import InteractionType
@@ -261,6 +262,7 @@ FORMATS: dict[str, object] = {
     "push_request": PushRequest,
     "push_response": PushResponse,
     "restore_plan": RecoveryPlan,
+    "restore_removal": Removal,
     "restore_request": RestoreRequest,
     "restore_response": RestoreResponse,
     "rpc_around": AroundRead,

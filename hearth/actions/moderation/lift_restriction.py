@@ -261,7 +261,8 @@ async def _lift_command(scope: GuildScope, restriction: KeptRestriction) -> bool
     is_new = restriction.backup == "null"
     if is_new and old != with_columns(old, msgspec.json.decode(restriction.kept)):
         return False
-    if not is_new and (new := _reverted(old, restriction)) == old:
+    new = old if is_new else _reverted(old, restriction)
+    if not is_new and new == old:
         return False
     await scope.commit(
         store_only=[] if is_new else [new],

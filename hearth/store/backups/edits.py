@@ -125,7 +125,8 @@ def _rewrite(log: Path, newer: Path, retained: dict[bytes, bytes], bot_ids: set[
 def _find_edits(
     old_log: lmdb.Transaction, new_log: lmdb.Transaction, retained: dict[bytes, bytes]
 ) -> Iterator[tuple[Message, Message]]:
-    for key, stored in old_log.cursor():
+    for raw_key, stored in old_log.cursor():
+        key = bytes(raw_key)
         later = new_log.get(key)
         if later == stored or (later is None and key not in retained):
             continue

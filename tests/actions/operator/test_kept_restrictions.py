@@ -101,7 +101,7 @@ async def private_thread(app):
 
 
 async def add_bot(app):
-    bot_id = int((await operate(app, "create_bot", username="helper", owner="ann")).id)
+    bot_id = int((await operate(app, "create_bot", username="helper", owner="ann")).user_id)
     application = await app.leader.metadata.bot_application(bot_id)
     await operate(app, "add_member", guild=str(GUILD), user=str(bot_id), permissions=2)
     return application
