@@ -22,13 +22,19 @@ interface Restriction {
 export function Restrictions(): JSX.Element {
   const totals = createCall<{ counts: Partial<Record<Kind, number>> }>("list_kept_restrictions", () => ({ limit: 1 }));
   const counts = () => Object.entries(totals.value()?.counts ?? {}) as [Kind, number][];
-  const countOf = (wanted: string | null) => counts().reduce((sum, [kind, count]) => sum + (!wanted || kind === wanted ? count : 0), 0);
+  const countOf = (wanted: string | null) =>
+    counts().reduce((sum, [kind, count]) => sum + (!wanted || kind === wanted ? count : 0), 0);
   const [kind, setKind] = createSignal<string | null>(null);
-  const list = createList<Restriction>("list_kept_restrictions", "restrictions", () => ({ kind: kind() }), (last) => ({ after: last.id }));
+  const list = createList<Restriction>(
+    "list_kept_restrictions",
+    "restrictions",
+    () => ({ kind: kind() }),
+    (last) => ({ after: last.id }),
+  );
   const decide = async (decision: { lift: boolean; id?: Id; kind?: string | null }) => {
     let outdated = 0;
     try {
-      for (let remaining = 1; remaining; ) {
+      for (let remaining = 1; remaining;) {
         const result = await consoleCall<{ outdated: number; remaining: number }>("decide_kept_restrictions", decision);
         outdated += result.outdated;
         remaining = result.remaining;
@@ -42,15 +48,25 @@ export function Restrictions(): JSX.Element {
   };
   const decideAll = (lift: boolean) => {
     const count = countOf(kind());
-    const words = lift ? { title: text.liftTitle({ count }), text: text.liftText, action: text.liftAll } : { title: text.keepTitle({ count }), text: text.keepText, action: text.keepAll, harmless: true };
+    const words = lift
+      ? { title: text.liftTitle({ count }), text: text.liftText, action: text.liftAll }
+      : { title: text.keepTitle({ count }), text: text.keepText, action: text.keepAll, harmless: true };
     const decision = { lift, kind: kind() };
     ask({ ...words, run: () => decide(decision) });
   };
-  const options = (): [string, string][] => [["", text.all({ count: countOf(null) })], ...counts().map(([one, count]): [string, string] => [one, text.counted({ kind: text.kinds[one], count })])];
+  const options = (): [string, string][] => [
+    ["", text.all({ count: countOf(null) })],
+    ...counts().map(([one, count]): [string, string] => [one, text.counted({ kind: text.kinds[one], count })]),
+  ];
   return (
     <Show when={counts().length}>
       <Part title={text.title} intro={text.intro}>
-        <SelectField label={text.kind} value={kind() ?? ""} options={options()} onChange={(event) => setKind(event.currentTarget.value || null)} />
+        <SelectField
+          label={text.kind}
+          value={kind() ?? ""}
+          options={options()}
+          onChange={(event) => setKind(event.currentTarget.value || null)}
+        />
         <Buttons>
           <Button onClick={() => decideAll(true)}>{text.liftAll}</Button>
           <Button onClick={() => decideAll(false)}>{text.keepAll}</Button>
@@ -65,7 +81,10 @@ export function Restrictions(): JSX.Element {
             { title: text.changes, cell: (one) => one.changes.join(", ").replaceAll("_", " ") },
             {
               cell: (one) => (
-                <Button aria-label={text.liftOne({ subject: one.subject })} onClick={() => void attempt(() => decide({ lift: true, id: one.id }))}>
+                <Button
+                  aria-label={text.liftOne({ subject: one.subject })}
+                  onClick={() => void attempt(() => decide({ lift: true, id: one.id }))}
+                >
                   {text.lift}
                 </Button>
               ),
