@@ -10,6 +10,7 @@ import pytest
 from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
 
+from hearth.core.ids import set_corrections
 from tests.support import ast_workaround, fork_server
 from tests.support.requirements import missing
 from tests.support.sizes import SOAK
@@ -100,3 +101,9 @@ def pytest_collection() -> Generator[None, object, object]:
         gc.collect()
         gc.freeze()
         gc.enable()
+
+
+@pytest.fixture(autouse=True)
+def forget_clock_corrections() -> None:
+    """Keep one test's corrected clock from changing the times of the next test's IDs."""
+    set_corrections(())

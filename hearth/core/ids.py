@@ -1,7 +1,13 @@
-"""Snowflake IDs (Discord reference, "Snowflakes")."""
+"""Snowflake IDs (Discord reference, "Snowflakes"), and the only conversions between IDs and times.
+
+IDs never go back, but a clock does when it is corrected. `created_ms` and `first_id` account for
+that, so their callers needn't. See docs/develop/design/jobs.md#corrections.
+"""
 
 from bisect import bisect_left
 from collections.abc import Sequence
+
+from hearth.core.clock_history import Correction
 
 EPOCH_MS = 1_420_070_400_000
 """Start of 2015: Discord's epoch, so that libraries compute the right creation times."""
@@ -13,15 +19,69 @@ _NODE_SHIFT = 12
 _TIME_SHIFT = 22
 _SEQUENCE_MASK = (1 << _NODE_SHIFT) - 1
 
+CORRECTIONS: list[Correction] = []
+"""The corrections of this server's clock, oldest first. Like a time zone, they are process-wide."""
+
+
+def set_corrections(corrections: Sequence[Correction]) -> None:
+    """Replace the corrections that all conversions use."""
+    CORRECTIONS[:] = corrections
+
+
+def raw_id(ms: int) -> int:
+    """Return the lowest ID with a timestamp. Use it only for IDs that this server didn't make."""
+    return max(ms - EPOCH_MS, 0) << _TIME_SHIFT
+
+
+def raw_ms(snowflake: int) -> int:
+    """Return an ID's timestamp. Use it only for IDs that this server didn't make."""
+    return (snowflake >> _TIME_SHIFT) + EPOCH_MS
+
 
 def first_id(wall_ms: int) -> int:
-    """Return the lowest ID of a millisecond, given as epoch time."""
+    """Return the lowest ID of a time in epoch milliseconds."""
+    if CORRECTIONS:
+        wall_ms = _to_timestamp(wall_ms)
     return max(wall_ms - EPOCH_MS, 0) << _TIME_SHIFT
 
 
 def created_ms(snowflake: int) -> int:
-    """Return the creation time of an ID in epoch milliseconds."""
-    return (snowflake >> _TIME_SHIFT) + EPOCH_MS
+    """Return the creation time of an ID in epoch milliseconds. Messages have `sent_at_ms`."""
+    ms = (snowflake >> _TIME_SHIFT) + EPOCH_MS
+    if CORRECTIONS:
+        for correction in CORRECTIONS:
+            ms = correction.apply(ms)
+    return ms
+
+
+def foreign_time_ms(snowflake: int) -> int | None:
+    """Return the time of an imported ID, if `created_ms` would get it wrong."""
+    ms = raw_ms(snowflake)
+    return None if ms == created_ms(snowflake) else ms
+
+
+def clock_shift_ms(snowflake: int) -> int:
+    """Return what to add to a time that was read with an ID, because the clock was ahead then."""
+    ms = raw_ms(snowflake)
+    shift_ms = 0
+    for correction in CORRECTIONS:
+        if correction.covers(ms):
+            shift_ms -= correction.step_ms
+        ms = correction.apply(ms)
+    return shift_ms
+
+
+def correct_edit_ms(edited_ms: int, snowflake: int) -> int:
+    """Return the time of an edit, which is off if it was made while the clock was still ahead."""
+    if clock_shift_ms(snowflake) and edited_ms >= raw_ms(snowflake):
+        return edited_ms + clock_shift_ms(raw_id(edited_ms))
+    return edited_ms
+
+
+def _to_timestamp(wall_ms: int) -> int:
+    for correction in reversed(CORRECTIONS):
+        wall_ms = correction.invert(wall_ms)
+    return wall_ms
 
 
 class SnowflakeGenerator:
@@ -52,6 +112,8 @@ class SnowflakeGenerator:
     def generate(self, wall_ms: int) -> int:
         """Return the next ID at `wall_ms`, in epoch milliseconds."""
         last = self._last
+        if CORRECTIONS:
+            wall_ms = _to_timestamp(wall_ms)
         now = max(wall_ms - EPOCH_MS, 0)
         last_ms = last >> _TIME_SHIFT
         if now > last_ms:

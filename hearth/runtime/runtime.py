@@ -91,6 +91,7 @@ from hearth.runtime.caches.sanctions import SanctionCache, standing_changes
 from hearth.runtime.caches.tokens import TokenCache
 from hearth.runtime.caches.users import UserCache
 from hearth.runtime.caches.webhooks import WebhookCache
+from hearth.runtime.clock_watch import ClockWatch
 from hearth.runtime.counters import PersistentCounters
 from hearth.runtime.expiry_clock import ExpiryClock
 from hearth.runtime.jobs import PartitionJobs
@@ -198,6 +199,7 @@ class Runtime:
         self.leads = self.partitions.leads
         self.clock = clock
         self.expiry_clock = ExpiryClock(clock, metadata)
+        self.clock_watch = ClockWatch(self)
         self.ids = ids
         self.tasks = tasks
         self.settings = settings or RuntimeSettings()
@@ -315,10 +317,14 @@ class Runtime:
 
     def make_id(self) -> int:
         """Return a new snowflake."""
-        return self.ids.generate(self.wall_ms())
+        wall_ms, watch = self.wall_ms(), self.clock_watch
+        if not watch.min_ms <= wall_ms <= watch.max_ms:
+            watch.check()
+        return self.ids.generate(wall_ms)
 
     def make_colocated_id(self, aggregate_id: int) -> int:
         """Return a new snowflake in an aggregate's partition, so that both have the same leader."""
+        self.clock_watch.check()
         return self.ids.generate_congruent(self.wall_ms(), aggregate_id, PARTITIONS)
 
     # Aggregates

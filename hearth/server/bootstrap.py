@@ -12,12 +12,13 @@ from hearth.actions.operator.stamps import renew_at_stop, watch_protection
 from hearth.actions.users.auth.sessions import flush_token_uses
 from hearth.config import Config
 from hearth.core.backups.manifest import MESSAGES_FILE, METADATA_FILE
-from hearth.core.ids import SnowflakeGenerator
+from hearth.core.ids import SnowflakeGenerator, set_corrections
 from hearth.core.operator.stamps import KEYSPACE_STAMPS, DataStatus, database_stamps
 from hearth.core.ports.clock import Clock
 from hearth.core.ports.workers import CommitBus, LocalPlacement, Placement
 from hearth.runtime.bus import MemoryBus
 from hearth.runtime.checked_clock import CheckedClock
+from hearth.runtime.clock_watch import load_history
 from hearth.runtime.future_ids import starting_id
 from hearth.runtime.partitions import LedPartitions
 from hearth.runtime.runtime import Runtime
@@ -153,6 +154,7 @@ async def _create_id_generator(
     if startup.agent is not None:  # It advances as partitions arrive.
         return SnowflakeGenerator(startup.agent.lease.node_bits)
     wall_ms = int(startup.clock.wall() * 1000)
+    set_corrections((await load_history(admitted.metadata)).corrections)
     return SnowflakeGenerator(0, await starting_id(admitted.metadata, stores.log, wall_ms))
 
 
@@ -162,6 +164,7 @@ async def _wire(
     """Attach the services that need both a store and the runtime."""
     config = startup.config
     await runtime.expiry_clock.start(max(admitted.greatest_id, runtime.ids.last))
+    await runtime.clock_watch.start(admitted.greatest_id)
     runtime.operator.settings = live = await LiveSettings.open(config, runtime)
     runtime.backups.local = LocalBackupService(live, runtime)
     if startup.agent is None and live.config.backups.place is not None:
@@ -187,6 +190,7 @@ async def _wire(
         partial(flush_token_uses, runtime),
         runtime.interactions.flush,
         runtime.read_states.flush,
+        partial(runtime.clock_watch.stop, is_serving=startup.is_serving),
         partial(renew_at_stop, runtime),
     )
 

@@ -28,6 +28,7 @@ from hearth.actions.notifications import saved_messages, service
 from hearth.actions.notifications.email_digests import run_digests
 from hearth.actions.operator import expiry_alerts
 from hearth.actions.operator.account_deletion import finish_deletions
+from hearth.actions.operator.clock_corrections import move_deadlines
 from hearth.actions.operator.copy_cleanup import clean_old_copies
 from hearth.actions.operator.dm_reports import update_report_alert
 from hearth.actions.operator.exports import prune_exports, resume_exports
@@ -51,7 +52,7 @@ from hearth.config import Config
 from hearth.net.gateway.connection import Gateway
 from hearth.net.gateway.session import RESUME_TIMEOUT_S
 from hearth.net.rest.http_server import HttpServer
-from hearth.runtime import checked_clock, follow_ups, future_ids
+from hearth.runtime import checked_clock, clock_watch, follow_ups
 from hearth.runtime.idempotency import prune_receipts
 from hearth.runtime.maintenance import resume_purges, scan_for_orphans, trim_journal
 from hearth.runtime.periodic import run_periodically, supervise
@@ -110,6 +111,8 @@ LOG_JOBS = (
     # Timers.
     Job("stamps", _COORDINATOR, watch_stamps),
     Job("message-protection", _PROCESS, watch_protection),
+    Job("clock-deadlines", _PARTITIONS, move_deadlines, DAY_S,
+        wakeup=lambda runtime: runtime.clock_watch.corrected),
     Job("polls", _PARTITIONS, end_due_polls),
     Job("threads", _PARTITIONS, auto_archive.maintain_threads, auto_archive.POLL_INTERVAL_S,
         delay_s=STARTUP_DELAY_S),
@@ -198,14 +201,8 @@ def start_jobs(
 
     `is_in_use` returns whether an aggregate must stay in memory.
     """
-    start = runtime.tasks.start
     for job in CLEANUP_JOBS:
         start_job(runtime, job)
-    future_ids.log_if_ahead(runtime)
-    start(
-        run_periodically("future-ids", HOUR_S, lambda: future_ids.log_if_ahead(runtime)),
-        name="future-ids",
-    )
     start_sweeps(runtime, gateway, http, lambda: runtime.evict_idle(is_in_use))
 
 
@@ -244,6 +241,12 @@ def start_sweeps(
     if isinstance(runtime.clock, checked_clock.CheckedClock):
         sync_clock = partial(runtime.clock.sync, runtime.metadata)
         start(supervise("clock", sync_clock, checked_clock.POLL_INTERVAL_S), name="clock")
+    watch = runtime.clock_watch
+    watch.on_corrected = gateway.request_reconnect  # HELLO has the corrections.
+    start(
+        supervise("clock-watch", watch.sync, clock_watch.POLL_INTERVAL_S, wakeup=watch.jumped),
+        name="clock-watch",
+    )
     start(runtime.shedder.monitor(gateway.delivery_steps), name="overload")
     start(run_periodically("gateway-sweep", 1.0, gateway.sweep, pause), name="sweep")
     start(run_periodically("http-sweep", 1.0, http.sweep, pause), name="slow")

@@ -30,7 +30,7 @@ EXCLUDED = (
     "actions/imports/bridge/announcement.py", "actions/imports/bridge/worker.py",
     "core/imports/bridge/",
     # Only operators read these.
-    "actions/console/", "actions/operator/", "core/operator/", "runtime/future_ids.py",
+    "actions/console/", "actions/operator/", "core/operator/",
     "runtime/maintenance.py", "actions/imports/export_writer.py", "actions/imports/tasks.py",
     "actions/messages/previews/", "actions/users/voice_check.py", "core/backups/",
     "core/messages/previews/", "core/moderation/retention/models.py",

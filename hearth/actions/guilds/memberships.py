@@ -15,7 +15,7 @@ from hearth.core.errors import BANNED, ApiError
 from hearth.core.guilds.audit_log import AuditEntry
 from hearth.core.guilds.join_facts import JoinFacts
 from hearth.core.guilds.members import MAX_TIMEOUT_MS, Member
-from hearth.core.ids import created_ms
+from hearth.core.ids import clock_shift_ms, created_ms
 from hearth.core.outbox import OutboxEntry
 from hearth.core.serialization import parse_timestamp
 from hearth.runtime.follow_ups import follow_up
@@ -105,6 +105,7 @@ async def _active_timeout_ms(
             for change in json.decode(entry.changes or b"[]"):
                 if change["key"] == "communication_disabled_until":
                     until_ms = parse_timestamp(change.get("new_value") or "") or 0
+                    until_ms += clock_shift_ms(entry.id)
                     return until_ms if until_ms > now else None
         if len(page) < AUDIT_PAGE_SIZE:
             return None

@@ -13,7 +13,7 @@ from hearth.core.caches import BoundedDict
 from hearth.core.commits import Commit, Entity
 from hearth.core.guilds.bans import Ban
 from hearth.core.guilds.channels import ChannelType
-from hearth.core.ids import MAX_ID, first_id
+from hearth.core.ids import MAX_ID, raw_id
 from hearth.core.imports import authors
 from hearth.core.imports.claims.models import (
     DISCORD,
@@ -272,7 +272,7 @@ class AuthorImporter:
         """Build new authors with unused IDs, in the state that their objections require."""
         if not hashes:
             return {}
-        metadata, now = self._runtime.metadata, first_id(self._runtime.wall_ms())
+        metadata, now = self._runtime.metadata, raw_id(self._runtime.wall_ms())
         candidates = {id: id if 0 < id < now and states[id] == PRESENT else 0 for id in hashes}
         created: dict[int, ImportedAuthor] = {}
         taken = {0}

@@ -14,7 +14,7 @@ from hearth.actions.messages.files.attachments import attachment_rows
 from hearth.core.commits import Entity
 from hearth.core.errors import ApiError
 from hearth.core.guilds.channels import Channel
-from hearth.core.ids import first_id
+from hearth.core.ids import raw_id
 from hearth.core.imports.foreign import ForeignMessage, ImportLoss
 from hearth.core.imports.models import ImportCounts, ImportCursor, ImportedEntity
 from hearth.core.imports.progress import sanitize_subject
@@ -156,7 +156,7 @@ class ChannelImporter:
     async def _find_skipped(self, page: Sequence[ForeignMessage]) -> dict[int, str]:
         """Return the messages to skip, with reasons. Already imported ones have an empty reason."""
         runtime, channel_id = self._runtime, self._target.id
-        future = first_id(runtime.wall_ms() + MAX_CLOCK_SKEW_MS)
+        future = raw_id(runtime.wall_ms() + MAX_CLOCK_SKEW_MS)
         skipped = {message.id: "message_from_future" for message in page if message.id >= future}
         ids = [message.id for message in page if 0 < message.id < future]
         if not ids:

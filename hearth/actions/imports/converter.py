@@ -15,7 +15,7 @@ from hearth.actions.messages.files.assets import MAX_ASSET_BYTES, asset_type
 from hearth.actions.messages.files.attachments import receive_upload
 from hearth.core.caches import BoundedDict
 from hearth.core.errors import FILE_TOO_LARGE, ApiError
-from hearth.core.ids import first_id
+from hearth.core.ids import raw_id
 from hearth.core.imports.foreign import ForeignUser, ImportLoss
 from hearth.core.imports.ports import FileUnavailableError, ImportSource
 from hearth.core.imports.sanitize import LossTracker
@@ -45,7 +45,7 @@ MAX_RESERVED_IDS = 20_000
 
 def min_future_id(runtime: Runtime) -> int:
     """Return the lowest ID that this server could still generate. Foreign IDs must be below it."""
-    return first_id(runtime.wall_ms() + 1)
+    return raw_id(runtime.wall_ms() + 1)
 
 
 def build_asset(path: str, image: StoredImage, **owners: int) -> Asset:

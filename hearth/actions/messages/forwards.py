@@ -14,7 +14,6 @@ from hearth.actions.messages.render import (
     try_load_message,
 )
 from hearth.core.errors import FORWARD_OF_UNREADABLE, FORWARD_WITH_MORE, ApiError, invalid_form
-from hearth.core.ids import created_ms
 from hearth.core.messages.events import is_author_or_mentioned
 from hearth.core.messages.forwards import Forward
 from hearth.core.messages.models import (
@@ -97,7 +96,7 @@ async def compose_forward(
         forward=source.forward
         or Forward(
             type=source.type,
-            created_at_ms=created_ms(source.id),
+            created_at_ms=source.sent_at_ms,
             edited_at_ms=source.edited_at_ms,
             mentions=source.mentions,
             mention_roles=source.mention_roles,

@@ -11,7 +11,6 @@ from hearth.core.errors import MISSING_ACCESS, ApiError
 from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.member_table import copy_members
 from hearth.core.guilds.members import Member
-from hearth.core.ids import created_ms
 from hearth.core.messages.models import USER_MESSAGE_TYPES, Message
 from hearth.core.moderation.automod.keywords import KeywordMatcher
 from hearth.core.moderation.automod.models import (
@@ -80,7 +79,7 @@ async def _scan_messages(
     for message in reversed(messages):
         # Users who have left count as members without roles.
         member = snapshot.members.get(message.author_id) or Member(
-            guild_id=rule.guild_id, user_id=message.author_id, joined_at_ms=created_ms(message.id)
+            guild_id=rule.guild_id, user_id=message.author_id, joined_at_ms=message.sent_at_ms
         )
         if message.via is not None or message.type not in USER_MESSAGE_TYPES:
             continue
@@ -96,7 +95,7 @@ async def _scan_messages(
             author_id=member.user_id,
             joined_at_ms=member.joined_at_ms,
             channel_id=message.channel_id,
-            wall_ms=created_ms(message.id),
+            wall_ms=message.sent_at_ms,
             invites_elsewhere=rule.trigger_type == Trigger.SPAM
             and await has_external_invite(scope, submission),
         )

@@ -48,7 +48,7 @@ MAX_PAUSE_MS = DAY_MS + 5 * MINUTE_MS
 LOOKBACK_MS = 10 * MINUTE_MS
 """A manual alarm also queues members who joined within this period."""
 
-_TIMESTAMP_FIELDS = {
+TIMESTAMP_FIELDS = {
     "invites_disabled_until": "invites_disabled_until_ms",
     "dms_disabled_until": "dms_disabled_until_ms",
     "raid_protection_until": "raid_until_ms",
@@ -72,7 +72,7 @@ async def update_guild_incident_actions(
             if until_ms > now + MAX_PAUSE_MS:
                 message = "Must be at most 24 hours from now."
                 raise invalid_form(((name,), "DATE_TIME_TYPE_MAX", message))
-            values[_TIMESTAMP_FIELDS[name]] = until_ms if until_ms > now else None
+            values[TIMESTAMP_FIELDS[name]] = until_ms if until_ms > now else None
     after = replace(before, **values)
     if "invites_disabled_until_ms" in values:
         if after.invites_disabled_until_ms is None:
@@ -245,7 +245,7 @@ async def _save(scope: GuildScope, after: Guild) -> bool:
     if after == before:
         return False
     diff = diff_fields(before, after, ("raid_protection", "raid_limit"))
-    for key, name in _TIMESTAMP_FIELDS.items():
+    for key, name in TIMESTAMP_FIELDS.items():
         old, new = getattr(before, name), getattr(after, name)
         diff.append(FieldChange(key, old and timestamp(old), new and timestamp(new)))
     changed = any(entry.is_changed for entry in diff)

@@ -13,7 +13,7 @@ from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.channels import ChannelType
 from hearth.core.guilds.members import Member
 from hearth.core.idempotency import Creation
-from hearth.core.ids import MAX_ID, created_ms
+from hearth.core.ids import MAX_ID
 from hearth.core.messages.erasure.redaction import redact_bystanders
 from hearth.core.messages.files.attachments import Attachment
 from hearth.core.messages.files.cdn_urls import parse_file_link
@@ -172,7 +172,7 @@ async def _copy_evidence(scope: MessageScope, message: Message) -> tuple[Attachm
     """
     runtime = scope.runtime
     message = runtime.renew_links(message)
-    files, written_ms = [*message.attachments], message.edited_at_ms or created_ms(message.id)
+    files, written_ms = [*message.attachments], message.edited_at_ms or message.sent_at_ms
     for link in filter(None, map(parse_file_link, find_preview_links(message.content))):
         is_shared = link.is_valid(runtime.settings.key, written_ms)
         if is_shared and (row := await find_shareable_file(scope, link)):

@@ -25,7 +25,7 @@ from hearth.actions.users.email_addresses import confirmed_address
 from hearth.core.cluster.partitions import partition_of
 from hearth.core.errors import UNAUTHORIZED, ApiError
 from hearth.core.guilds.member_table import scan_traits
-from hearth.core.ids import created_ms, first_id
+from hearth.core.ids import clock_shift_ms, created_ms, first_id, raw_id, raw_ms
 from hearth.core.messages.mentions import Mention
 from hearth.core.notifications.email.digests import (
     DIGEST_DELAY_MS,
@@ -140,7 +140,7 @@ class DigestSender:
                 if len(rows) == PAGE_SIZE
                 else []
             )
-        self._after = max(self._after, first_id(created_ms(last) - OVERLAP_MS))
+        self._after = max(self._after, raw_id(raw_ms(last) - OVERLAP_MS))
 
     async def _add_page(self, rows: list[Mention]) -> None:
         """Track these mentions for the led users who have an email address."""
@@ -358,7 +358,9 @@ async def summarize_missed(scope: ChannelScope, body: MissedQuery) -> DigestCont
     texts = recipients.get_translations(user_id)
     zone = recipients.get_settings(user_id).preferences.time_zone
     for message, post in zip(messages, posts, strict=True):
-        if post is not None and member.joined_at_ms <= created_ms(message.id):
+        # A join date isn't corrected with the clock.
+        sent_ms = message.sent_at_ms - clock_shift_ms(message.id)
+        if post is not None and member.joined_at_ms <= sent_ms:
             verdict = evaluator.evaluate(aggregate, user_id, post, read.get(user_id, 0))
             if verdict.when != "never" or verdict.rule == "active":
                 content.posts.append((post, verdict))

@@ -5,7 +5,6 @@ from collections.abc import Hashable, Iterable
 from hearth.actions.messages.render import try_fetch_message
 from hearth.actions.notifications.recipients import RecipientCache
 from hearth.core.guilds.models import Snapshot
-from hearth.core.ids import created_ms
 from hearth.core.messages.models import Message, MessageFlag, MessageType
 from hearth.core.notifications.rules import (
     NotifiablePost,
@@ -89,7 +88,7 @@ class NotificationEvaluator:
             guild_id=0 if guild is None else guild.id,
             author_id=message.author_id,
             # IDs can be ahead of a clock that was set back.
-            at_ms=min(created_ms(message.id), self._runtime.wall_ms()),
+            at_ms=min(message.sent_at_ms, self._runtime.wall_ms()),
             channel_ancestry=tuple(channel_ids),
             default_level=0 if guild is None else guild.default_message_notifications,
             users=frozenset(message.mentions),

@@ -6,7 +6,6 @@ from datetime import UTC
 from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.models import Snapshot
 from hearth.core.i18n.texts import Translations
-from hearth.core.ids import created_ms
 from hearth.core.messages.models import Message, display_author
 from hearth.core.notifications.formatting import (
     ChannelLocation,
@@ -84,7 +83,7 @@ def summarize_message(
     author = display_author(message, aggregate.user(message.author_id))
     return MessageExcerpt(
         message_id=message.id,
-        at_ms=created_ms(message.id),
+        at_ms=message.sent_at_ms,
         author=author.username if message.by_webhook else get_display_name(aggregate, author.id),
         text=text,
         icon=notification_icon(author),

@@ -8,7 +8,7 @@ from hearth.actions.moderation.undo.expiry import PERIOD_CURSOR
 from hearth.actions.operator.alerts import clear_alert, raise_alert
 from hearth.actions.operator.operator_log import log_operator_action
 from hearth.actions.operator.retention import review_server_rule
-from hearth.core.ids import created_ms, first_id
+from hearth.core.ids import first_id
 from hearth.core.moderation.retention.models import DAY_MS, GRACE_MS, MAX_CLOCK_RATE
 from hearth.core.operations import operation
 from hearth.runtime.checked_clock import estimate_wall
@@ -26,7 +26,7 @@ _NEXT_PERIOD_CURSOR, _DEADLINE_CURSOR = f"{PERIOD_CURSOR}-next", f"{PERIOD_CURSO
 async def update_expiry_alerts(runtime: Runtime) -> None:
     """Raise or clear each alert."""
     await _update_clock_alert(runtime)
-    await _update_future_ids_alert(runtime)
+    await clear_alert(runtime, "future-ids")  # An earlier version may have raised it.
     await review_server_rule(runtime)
     await _update_retention_alert(runtime)
     await _update_undo_period_alert(runtime)
@@ -43,6 +43,7 @@ async def confirm_clock(scope: OperatorScope) -> None:
     """Accept the system time, so that everything that has expired by then is deleted."""
     await log_operator_action(scope, "confirm_clock")
     await scope.runtime.expiry_clock.confirm()
+    scope.runtime.clock_watch.check()
     await _update_clock_alert(scope.runtime)
 
 
@@ -67,24 +68,6 @@ async def _update_clock_alert(runtime: Runtime) -> None:
         await clear_alert(runtime, "expiry-clock")
         return
     await raise_alert(runtime, "expiry-clock", text, remedy)
-
-
-async def _update_future_ids_alert(runtime: Runtime) -> None:
-    """The repair deletes every message since the correction, so operators must know early."""
-    newest_ms = created_ms(runtime.ids.last)
-    is_clock_behind = runtime.expiry_clock.skew_ms() < -MAX_SKEW_MS
-    if is_clock_behind or newest_ms <= runtime.wall_ms() + MAX_SKEW_MS:
-        await clear_alert(runtime, "future-ids")
-        return
-    text = (
-        f"New messages are dated {datetime.fromtimestamp(newest_ms / 1000, UTC):%Y-%m-%d},"
-        " because the clock was ahead earlier."
-    )
-    remedy = (
-        "Check the system time. If it is right, run `hearth admin check` soon, delete the messages"
-        " that it reports, and restart Hearth."
-    )
-    await raise_alert(runtime, "future-ids", text, remedy)
 
 
 async def _update_retention_alert(runtime: Runtime) -> None:

@@ -36,7 +36,6 @@ from hearth.core.operator.statistics import (
     oldest_period_start,
 )
 from hearth.core.serialization import timestamp
-from hearth.runtime import future_ids
 from hearth.runtime.dispatch import dispatch_to_all, dispatch_to_available
 from hearth.runtime.maintenance import check_stores, purge_orphans
 from hearth.runtime.runtime import Runtime
@@ -306,7 +305,7 @@ async def _execute_task(
     runtime = scope.runtime
     match form.name:
         case "check":
-            faults = [*await check_stores(runtime), *await future_ids.find_problems(runtime)]
+            faults = await check_stores(runtime)
             if (more := len(faults) - MAX_FINDINGS) > 0:
                 faults[MAX_FINDINGS:] = [f"Additional problems: {more}."]
             return [TaskFinding("data", "trouble", fault) for fault in faults]

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from hearth.actions.messages.render import try_decode_message
 from hearth.actions.users.email_addresses import user_by_email
 from hearth.core.errors import UNKNOWN_CHANNEL, ApiError
-from hearth.core.ids import MAX_ID, created_ms
+from hearth.core.ids import MAX_ID
 from hearth.core.messages.models import display_author
 from hearth.core.notifications.email.templates import truncate_line
 from hearth.core.operations import operation
@@ -131,7 +131,7 @@ async def read_messages(scope: OperatorScope, body: ReadMessagesForm) -> AdminMe
             AdminMessage(
                 str(message.id),
                 user_object(display_author(message, runtime.user(message.author_id))).username,
-                timestamp(created_ms(message.id)),
+                timestamp(message.sent_at_ms),
                 message.text,
                 [attachment.title or attachment.filename for attachment in message.attachments],
             )

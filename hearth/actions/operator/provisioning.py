@@ -49,7 +49,6 @@ from hearth.core.ports.preconditions import KeepOperator
 from hearth.core.users import usernames
 from hearth.core.users.auth.models import ACTIVE, DELETED, Password
 from hearth.core.users.models import Credential, User
-from hearth.runtime import future_ids
 from hearth.runtime.maintenance import check_stores
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import AuditDraft, OperatorGuildScope, OperatorScope
@@ -439,6 +438,4 @@ async def _find_channel(runtime: Runtime, user: User, text: str) -> tuple[Snapsh
 @operation(name="check_storage")
 async def check_storage(scope: OperatorScope) -> StorageCheckResult:
     """Verify all stored data."""
-    return StorageCheckResult(
-        [*await check_stores(scope.runtime), *await future_ids.find_problems(scope.runtime)]
-    )
+    return StorageCheckResult(await check_stores(scope.runtime))

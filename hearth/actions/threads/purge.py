@@ -50,7 +50,9 @@ async def sweep_threads(runtime: Runtime, guild_id: int, sweeps: Sequence[Thread
     ids = await runtime.metadata.threads_started_by(guild_id, sweeps_by_user)
     for thread in await runtime.metadata.threads(guild_id, ids, deleted=True):
         channel, sweep = thread.channel, sweeps_by_user[thread.channel.owner_id or 0]
-        if sweep.oldest <= max(first_id(channel.created_at_ms or 0), 0) <= sweep.newest:
+        # A thread is no newer than the newest ID, even if a clock that was ahead has dated it.
+        started_id = min(first_id(channel.created_at_ms or 0), max(runtime.ids.last, channel.id))
+        if sweep.oldest <= started_id <= sweep.newest:
             params = {"guild_id": guild_id, "place_id": channel.id}
             await dispatch(runtime, sweep_thread, SYSTEM, params, sweep)
 

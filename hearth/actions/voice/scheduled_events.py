@@ -14,7 +14,7 @@ from hearth.core.community.scheduled_events.objects import optional_timestamp, r
 from hearth.core.community.scheduled_events.recurrence import current_occurrence
 from hearth.core.errors import UNKNOWN_SCHEDULED_EVENT, ApiError, missing_permissions
 from hearth.core.events.base import Event
-from hearth.core.ids import first_id
+from hearth.core.ids import raw_id
 from hearth.core.patch import FieldChange
 from hearth.core.permissions import P
 from hearth.core.voice.permissions import STAGE_MODERATOR
@@ -70,7 +70,7 @@ async def commit_event(
         after = replace(after, due_ms=-wall_ms)
     elif before.rule is not None and (drop_rsvps or has_advanced):
         rsvps = await scope.runtime.metadata.occurrence_attendances(after.id)
-        first = first_id(after.start_ms)
+        first = raw_id(after.start_ms)
         delete = [*delete, *(a for a in rsvps if drop_rsvps or a.occurrence_id < first)]
     if _public_fields(before) != _public_fields(after):
         moved = None if before.channel_id == after.channel_id else before

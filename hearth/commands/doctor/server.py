@@ -11,7 +11,7 @@ from hearth.commands.doctor.clock import check_clock, is_clock_synchronized
 from hearth.commands.doctor.findings import Finding
 from hearth.config import Config
 from hearth.config.file_permissions import find_permission_problems
-from hearth.core.ids import created_ms
+from hearth.core.ids import created_ms, set_corrections
 from hearth.core.operator.models import alert_object
 from hearth.core.users.auth.models import ACTIVE
 from hearth.net.admin_client import send_admin_request
@@ -118,11 +118,15 @@ def check_operators(config: Config) -> list[Finding]:
 def check_time(config: Config) -> list[Finding]:
     """Check the clock against the stored data, and that the system synchronises it."""
     report = query_server(config, "report_health")
-    if report is not None:
-        newest_ms = report["newest_ms"]
-    else:
-        newest_ms = created_ms(read_offline(config, lambda metadata: metadata.greatest_id()) or 0)
+    newest_ms = read_offline(config, _read_newest_ms) if report is None else report["newest_ms"]
     return check_clock(newest_ms, int(time.time() * 1000), is_clock_synchronized())
+
+
+async def _read_newest_ms(metadata: "SqlMetadataStore") -> int:
+    from hearth.runtime.clock_watch import load_history
+
+    set_corrections((await load_history(metadata)).corrections)
+    return created_ms(await metadata.greatest_id())
 
 
 def read_offline(config: Config, read: "Callable[[SqlMetadataStore], Awaitable[T]]") -> T | None:

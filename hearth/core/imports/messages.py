@@ -17,7 +17,7 @@ from hearth.core.bots.interactions.message_metadata import (
     InteractionType,
 )
 from hearth.core.guilds.channels import Channel, ChannelType
-from hearth.core.ids import MAX_ID, created_ms
+from hearth.core.ids import MAX_ID, foreign_time_ms, raw_ms
 from hearth.core.imports.foreign import (
     ForeignAttachment,
     ForeignEmoji,
@@ -117,7 +117,7 @@ def unwrap_forward(
         return message, None
     forward = Forward(
         type=inner.type if inner.type in USER_MESSAGE_TYPES else 0,
-        created_at_ms=as_timestamp_ms(foreign.get("timestamp")) or created_ms(message.id),
+        created_at_ms=as_timestamp_ms(foreign.get("timestamp")) or raw_ms(message.id),
         edited_at_ms=as_timestamp_ms(inner.edited_timestamp),
     )
     parts = ("content", "mentions", "mention_roles", "attachments", "sticker_items", "embeds")
@@ -212,6 +212,7 @@ class ImportedMessageBuilder(Struct, kw_only=True):
             via = WebhookOrigin(author_id, author_id)
         message = Message(
             id=foreign.id,
+            own_time_ms=foreign_time_ms(foreign.id),
             channel_id=self.channel.id,
             author_id=author_id,
             type=_MESSAGE_TYPES[foreign.type],
@@ -275,7 +276,7 @@ class ImportedMessageBuilder(Struct, kw_only=True):
 
     def _edited_ms(self, foreign: ForeignMessage) -> int | None:
         at_ms = as_timestamp_ms(foreign.edited_timestamp)
-        return None if at_ms is None else clamp(at_ms, created_ms(foreign.id), self.wall_ms)
+        return None if at_ms is None else clamp(at_ms, raw_ms(foreign.id), self.wall_ms)
 
     def _convert_mentions(self, foreign: ForeignMessage) -> tuple[int, ...]:
         return tuple(
@@ -312,7 +313,7 @@ class ImportedMessageBuilder(Struct, kw_only=True):
         if kind == _M.DEFAULT and message.flags & MessageFlag.IS_CROSSPOST:
             return replace(message, reference=_convert_reference(replace(reference, type=0)))
         if kind == _M.CALL:
-            call = CallRecord(participants=(message.author_id,), ended_at_ms=created_ms(message.id))
+            call = CallRecord(participants=(message.author_id,), ended_at_ms=raw_ms(message.id))
             return replace(message, content="", call=call)
         if kind == _M.THREAD_STARTER_MESSAGE:
             public = channel.is_thread and channel.type != ChannelType.PRIVATE_THREAD
@@ -386,7 +387,7 @@ class ImportedMessageBuilder(Struct, kw_only=True):
             if poll.counts is None:
                 self.losses.add("votes_without_voter", self.channel.name, count - len(voters))
         return replace(
-            message, poll=replace(poll, ends_at_ms=max(poll.ends_at_ms, created_ms(message.id)))
+            message, poll=replace(poll, ends_at_ms=max(poll.ends_at_ms, raw_ms(message.id)))
         )
 
     def _local_user_ids(self, users: Sequence[ForeignUser]) -> list[int]:
@@ -395,7 +396,7 @@ class ImportedMessageBuilder(Struct, kw_only=True):
     def _add_marks(
         self, foreign: ForeignMessage, name: bytes, label: bytes, users: Sequence[int]
     ) -> None:
-        channel_id, at_ms = self.channel.id, created_ms(foreign.id)
+        channel_id, at_ms = self.channel.id, raw_ms(foreign.id)
         self.marks += [
             LogEntry(
                 EntryKind.MARK,
@@ -433,7 +434,7 @@ class ImportedMessageBuilder(Struct, kw_only=True):
             self.losses.add("too_many_pins", self.channel.name)
             return
         self.pins += 1
-        at_ms = clamp(as_timestamp_ms(foreign.pinned_at) or 0, created_ms(foreign.id), self.wall_ms)
+        at_ms = clamp(as_timestamp_ms(foreign.pinned_at) or 0, raw_ms(foreign.id), self.wall_ms)
         self.marks.append(
             LogEntry(
                 EntryKind.PIN,

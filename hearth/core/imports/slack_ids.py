@@ -10,7 +10,7 @@ Numbering channels instead would change all IDs whenever an export had a differe
 import re
 from hashlib import blake2b
 
-from hearth.core.ids import EPOCH_MS, MAX_ID, first_id
+from hearth.core.ids import EPOCH_MS, MAX_ID, raw_id
 
 STARTER_BIT = 1
 """The bit that turns the ID of a thread into that of the thread's first message."""
@@ -31,9 +31,7 @@ def parse_slack_ts(ts: str | float | None) -> int:
     """Return a timestamp such as "1614859200.000200" in microseconds, or 0 if it is invalid."""
     match = _TS.fullmatch(ts if isinstance(ts, str) else f"{ts or 0:.6f}")
     micros = int(match[1] + (match[2] or "").ljust(6, "0")) if match else 0
-    return (
-        micros if micros > _SLACK_EPOCH_S * 1_000_000 and first_id(micros // 1000) < MAX_ID else 0
-    )
+    return micros if micros > _SLACK_EPOCH_S * 1_000_000 and raw_id(micros // 1000) < MAX_ID else 0
 
 
 def predates_snowflakes(micros: int) -> bool:
@@ -50,8 +48,8 @@ def make_message_id(micros: int, slot: int) -> int:
     """Return a message ID. Each second before 2015 is mapped to a millisecond in 2015."""
     if predates_snowflakes(micros):
         seconds, counter = divmod(micros, 1_000_000)
-        return first_id(EPOCH_MS + seconds - _SLACK_EPOCH_S) | counter % 1024 << 12 | slot
-    return first_id(micros // 1000) | micros % 1000 << 12 | slot
+        return raw_id(EPOCH_MS + seconds - _SLACK_EPOCH_S) | counter % 1024 << 12 | slot
+    return raw_id(micros // 1000) | micros % 1000 << 12 | slot
 
 
 def id_from_name(name: str) -> int:
@@ -64,7 +62,7 @@ def id_from_creation_time(name: str, created_s: float | None) -> int:
     micros = parse_slack_ts(created_s) - 1_000_000
     if predates_snowflakes(micros):
         return (1 << 22) + _hash(name) % (1 << 44)
-    return first_id(micros // 1000) + _hash(name) % (1000 << 22)
+    return raw_id(micros // 1000) + _hash(name) % (1000 << 22)
 
 
 def _hash(name: str) -> int:

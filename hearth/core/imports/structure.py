@@ -38,7 +38,7 @@ from hearth.core.guilds.models import (
 )
 from hearth.core.guilds.roles import MAX_GUILD_ROLES, Role
 from hearth.core.guilds.settings import Setting, value_type
-from hearth.core.ids import created_ms
+from hearth.core.ids import raw_ms
 from hearth.core.imports.foreign import (
     ForeignChannel,
     ForeignEmoji,
@@ -477,7 +477,7 @@ class StructureBuilder:
         candidates = {tag.id for tag in parent.available_tags}
         tags = [id for id in dict.fromkeys(thread.applied_tags) if id in candidates]
         self._losses.add("too_many_tags", name, len(tags) - MAX_APPLIED_TAGS)
-        first_ms, now_ms = created_ms(thread.id), created_ms(self._future)
+        first_ms, now_ms = raw_ms(thread.id), raw_ms(self._future)
         begun_ms = clamp(as_timestamp_ms(state.create_timestamp) or 0, first_ms, now_ms)
         return Channel(
             id=thread.id,

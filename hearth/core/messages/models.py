@@ -22,7 +22,7 @@ from hearth.core.bots.interactions.message_metadata import (
     metadata_object,
 )
 from hearth.core.guilds.members import Member, PartialMemberObject, partial_member_json
-from hearth.core.ids import created_ms
+from hearth.core.ids import CORRECTIONS, correct_edit_ms, created_ms
 from hearth.core.imports.bridge.models import OUTBOUND
 from hearth.core.imports.claims.models import AuthorReassignment
 from hearth.core.messages.embeds import (
@@ -211,6 +211,13 @@ class Message(Struct, frozen=True, gc=False, cache_hash=True, array_like=True, k
     """Its direction across the bridge to Discord, or the reason why it didn't cross."""
     keeps_unread: bool | None = None
     """True if it doesn't mark its channel as read. Only its author may learn this."""
+    own_time_ms: int | None = None
+    """The time at which it was sent, if its ID says otherwise. See `encode_record`."""
+
+    @property
+    def sent_at_ms(self) -> int:
+        """Return the time at which the message was sent."""
+        return self.own_time_ms or created_ms(self.id)
 
     @property
     def by_webhook(self) -> bool:
@@ -357,6 +364,8 @@ def message_object(
     without the message content intent get it so.
     """
     edited, via = message.edited_at_ms, message.via
+    if edited is not None and CORRECTIONS:
+        edited = correct_edit_ms(edited, message.id)
     embeds = NO_EMBEDS
     if message.embeds and with_content and not message.flags & MessageFlag.SUPPRESS_EMBEDS:
         embeds = Raw(message.embeds)
@@ -370,7 +379,7 @@ def message_object(
         channel_id=str(message.channel_id),
         author=user_json(author) if via is None or via.name is None else _webhook_json(via),
         content=message.content if with_content else "",
-        timestamp=timestamp(created_ms(message.id)),
+        timestamp=timestamp(message.own_time_ms or created_ms(message.id)),
         edited_timestamp=None if edited is None else timestamp(edited),
         tts=message.tts,
         mention_everyone=message.mention_everyone,

@@ -20,13 +20,19 @@ from functools import lru_cache
 from zlib import crc32
 
 import msgspec
+from msgspec.structs import replace
 
+from hearth.core.ids import CORRECTIONS, clock_shift_ms, created_ms, raw_ms
 from hearth.core.messages.models import Message
 
 RECORD_VERSION = 1
 """The first byte of every record. Appending fields does not require a new version."""
 
 _VERSION_PREFIX = bytes([RECORD_VERSION])
+_ARRAY_HEADER = struct.Struct(">BH")
+_SHORT_PREFIX = _VERSION_PREFIX + _ARRAY_HEADER.pack(0xDC, len(Message.__struct_fields__) - 1)
+"""The start of a record without the last field, which few messages need."""
+_FIELDS_BUT_LAST = slice(_ARRAY_HEADER.size, -1)
 _CHECKSUM_TAG = 2
 _CHECKSUM_PREFIX = bytes([_CHECKSUM_TAG])
 _checksum = struct.Struct(">BI")
@@ -41,7 +47,12 @@ class CorruptRecordError(ValueError):
 
 
 def encode_record(message: Message) -> bytes:
-    """Return the record of `message`."""
+    """Return the record of `message`. It stores the time if the ID was ahead of the clock."""
+    if message.own_time_ms is None:
+        id = message.id
+        if not CORRECTIONS or created_ms(id) == raw_ms(id) + clock_shift_ms(id):
+            return _SHORT_PREFIX + _encode(message)[_FIELDS_BUT_LAST]
+        message = replace(message, own_time_ms=created_ms(id))
     return _VERSION_PREFIX + _encode(message)
 
 

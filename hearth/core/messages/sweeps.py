@@ -4,7 +4,7 @@ import struct
 
 from msgspec import Struct
 
-from hearth.core.ids import MAX_ID, first_id
+from hearth.core.ids import MAX_ID, raw_id
 from hearth.core.messages.models import Message, MessageType
 
 MISSED_SWEEP_MARKER = "missed-sweep/"
@@ -39,7 +39,7 @@ class MessageSweep(Struct, frozen=True, kw_only=True):
             return self.author_id in swept_user_ids(message) and not is_alert
         if message.type == MessageType.THREAD_STARTER_MESSAGE or message.id == self.channel_id:
             return False  # It goes with its thread.
-        return first_id(message.edited_at_ms or 0) <= self.newest
+        return raw_id(message.edited_at_ms or 0) <= self.newest
 
     @property
     def marker_id(self) -> int:

@@ -7,7 +7,7 @@ from typing import Annotated
 
 from msgspec import UNSET, Meta, Struct, UnsetType
 
-from hearth.core.ids import first_id
+from hearth.core.ids import raw_id
 from hearth.core.serialization import Form, to_raw_json
 from hearth.core.wire_names import wire_name
 
@@ -75,7 +75,7 @@ class Token(Struct, frozen=True, gc=False, kw_only=True):
     @property
     def session(self) -> int:
         """The session's ID, which survives a new token. The first session has its user's ID."""
-        return self.session_id or first_id(self.created_at_ms)
+        return self.session_id or raw_id(self.created_at_ms)
 
 
 CONTENT_INTENT_FLAGS = 1 << 18 | 1 << 19

@@ -13,6 +13,7 @@ from hearth.actions.users.gateway import start_session
 from hearth.actions.users.users import render_ready_user
 from hearth.core.errors import ApiError
 from hearth.core.events.base import ALL_INTENTS, CONTENT_INTENT, NO_INTENT_REQUIRED, USER_INTENTS
+from hearth.core.ids import CORRECTIONS
 from hearth.core.operations import Principal
 from hearth.core.ports.errors import StorageError
 from hearth.core.users.presence import PresencePut
@@ -383,7 +384,8 @@ class GatewayConnection(WebSocketConnection):
         transport.set_write_buffer_limits(high=HIGH_WATER_BYTES)
         gateway.connections[self] = None
         spread = b',"spread_ms":%d' % gateway.spread_ms() if self.wants_spread else b""
-        hello = b'{"heartbeat_interval":%d%b}' % (protocol.HEARTBEAT_INTERVAL_S * 1000, spread)
+        extras = spread + _encode_corrections()
+        hello = b'{"heartbeat_interval":%d%b}' % (protocol.HEARTBEAT_INTERVAL_S * 1000, extras)
         trace.log_sent(HELLO, hello, None)
         transport.write(response + encode_control(HELLO, hello, self.coding, first=True))
         if query.get("v", "10") not in ("9", "10"):
@@ -805,3 +807,11 @@ def parse_compression(query: Mapping[str, str]) -> Compression:
     if compress == "deflate-dictionary":
         return PACKED
     return ZLIB_STREAM if compress == "zlib-stream" else PLAIN
+
+
+def _encode_corrections() -> bytes:
+    """Return the field of HELLO that lets a client convert between IDs and times, if needed."""
+    if not CORRECTIONS:
+        return b""
+    rows = (b"[%d,%d,%d]" % (each.since_ms, each.from_ms, each.to_ms) for each in CORRECTIONS)
+    return b',"clock_corrections":[%b]' % b",".join(rows)

@@ -56,6 +56,7 @@ class RuntimeHost:
             )
         )
         await retry_during_outage(lambda: runtime.partitions.acquire(grants))
+        runtime.clock_watch.check()
 
     async def _close(self, partitions: Set[int]) -> None:
         await release_partitions(self._runtime, partitions)

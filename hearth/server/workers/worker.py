@@ -257,6 +257,7 @@ async def open_worker_runtime(
         tasks=leader.tasks,
         settings=build_runtime_settings(config, await asyncio.to_thread(load_secret_key, data)),
     )
+    await connect_with_retry(runtime.clock_watch.sync)
     files.attach(runtime, config.storage)
     runtime.files.store_parts_in(parts)
     runtime.operator.settings = await LiveSettings.open(config, runtime)

@@ -12,7 +12,6 @@ import msgspec
 from msgspec import Struct
 
 from hearth.core.backups.manifest import MESSAGES_FILE, METADATA_FILE
-from hearth.core.ids import created_ms
 from hearth.core.messages.record import CorruptRecordError, decode_record, verify_checksum
 from hearth.core.serialization import timestamp
 from hearth.store.filesystem import FileCopier
@@ -129,7 +128,7 @@ def _export_lines(
                 line = {
                     "change": kind,
                     "id": str(message.id),
-                    "timestamp": timestamp(created_ms(message.id)),
+                    "timestamp": timestamp(message.sent_at_ms),
                     "channel_id": str(message.channel_id),
                     "channel": name("name", "channels", message.channel_id),
                     "author_id": str(message.author_id),

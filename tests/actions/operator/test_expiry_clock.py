@@ -12,7 +12,6 @@ from hearth.actions.operator.stamps import watch_stamps
 from hearth.actions.users.auth.revoked_sessions import REVOKED_LINK_KIND
 from hearth.actions.users.auth.tickets import SPENT_LINK_KIND
 from hearth.core.errors import ApiError
-from hearth.core.ids import first_id
 from hearth.core.imports.models import ImportRun
 from hearth.core.moderation.retention.forms import ServerRetentionForm
 from hearth.core.operations import OPERATIONS, OPERATOR
@@ -50,7 +49,7 @@ OTHER_JOBS = {
     "erases no content": [
         "unread", "search", "crossposts", "notifications", "alerts", "expiry-alerts", "scrub",
         "token-uses", "digests", "report-alert", "expression-limits", "search-shards", "sso-checks",
-        "stamps", "message-protection", "passkey-alert", "feeds",
+        "stamps", "message-protection", "passkey-alert", "feeds", "clock-deadlines",
     ],
 }
 # fmt: on
@@ -247,13 +246,3 @@ async def test_a_waiting_server_rule_ends_with_its_authors_access(
     for days, left in ((2, ["old"]), (30, [])):
         await run_for(app, days)
         assert await texts(app) == left
-
-
-@pytest.mark.parametrize(("days", "expected"), [(0.1, set[str]()), (2, {"future-ids"})])
-async def test_an_alert_reports_the_ids_that_a_corrected_clock_left_ahead(
-    app: AppHarness, days: float, expected: set[str]
-) -> None:
-    app.coordinator.ids.advance(first_id(app.leader.wall_ms() + int(days * DAY_S * 1000)))
-    assert (await alerts(app)).keys() == expected
-    await run_for(app, days)
-    assert await alerts(app) == {}

@@ -10,7 +10,9 @@ from hearth.store.metadata import SqlMetadataStore
 
 GUILD, CATEGORY, CHANNEL, ANN = 1000, 1001, 1002, 100
 
-open_poll = OpenPoll(message_id=501, channel_id=CHANNEL, ends_at_ms=1 << 41)
+open_poll = OpenPoll(
+    message_id=501, channel_id=CHANNEL, ends_at_ms=1 << 41, original_ends_at_ms=1 << 42
+)
 crosspost = Crosspost(
     message_id=501,
     webhook_id=971,

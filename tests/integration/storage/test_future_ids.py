@@ -1,6 +1,5 @@
-"""Recovery after a wrong clock in the future, with the steps of the operator's guide."""
+"""Recovery after a wrong clock in the future."""
 
-import re
 from contextlib import AsyncExitStack
 from pathlib import Path
 from typing import Any
@@ -12,16 +11,14 @@ from hearth.config import Config, LimitsConfig, ServerConfig
 from hearth.core.cluster.partitions import PARTITIONS
 from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.models import Guild
-from hearth.core.ids import SnowflakeGenerator, created_ms, first_id
+from hearth.core.ids import created_ms, first_id
 from hearth.core.messages.log import EntryKind
 from hearth.core.operations import OPERATIONS, OPERATOR, Principal
 from hearth.core.users.models import ReadState, User
-from hearth.runtime import future_ids
 from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.runtime import Runtime
 from hearth.server.bootstrap import open_runtime
 from hearth.server.cluster.partition_host import takeover_id
-from tests.support.actions.app import ANN, TEXT, AppHarness
 from tests.support.contract.cassandra_log import entry, grants, put_all, resolve
 from tests.support.services import cassandra, postgres
 
@@ -48,9 +45,7 @@ async def run(runtime: Runtime, name: str, who: Principal, body: Any, **params: 
     return (await dispatch_operation(runtime, operation, who, params, form)).value
 
 
-async def test_the_documented_recovery_from_future_ids_works(
-    tmp_path: Path, caplog: pytest.LogCaptureFixture
-) -> None:
+async def test_a_server_that_began_a_year_ahead_gets_right_times(tmp_path: Path) -> None:
     clock = Clock()
     config = Config(server=ServerConfig(data=tmp_path / "data"), limits=LimitsConfig(scale=1000.0))
     async with open_runtime(config, clock=clock) as runtime:
@@ -66,29 +61,17 @@ async def test_the_documented_recovery_from_future_ids_works(
     clock.ahead = 0.0
     async with open_runtime(config, clock=clock) as runtime:
         last = await run(runtime, "create_message", who, {"content": "y"}, channel_id=channel)
-        assert created_ms(int(last.id)) >= created_ms(int(first.id)), "the order is kept"
-        reported = (await run(runtime, "check_storage", OPERATOR, None)).faults
-        assert reported[0].startswith("New messages have the time 2028-")
-        assert reported[1:] == [
-            f"Channel {channel} has messages from the future: {first.id} to {last.id}."
-        ]
-        future_ids.log_if_ahead(runtime)
-        assert "IDs are ahead of the clock by 315" in caplog.text
-        for id in re.findall(r"\d{15,}", reported[1])[1:]:
-            wish = {"channel": str(channel), "message": id}
-            await run(runtime, "delete_message_as_operator", OPERATOR, wish)
-        (reported,) = (await run(runtime, "check_storage", OPERATOR, None)).faults
-        assert reported.endswith("Restart the server to end this.")
+        assert int(last.id) > int(first.id), "the order is kept"
+        await run(runtime, "confirm_clock", OPERATOR, None)
 
     for _ in range(2):
         async with open_runtime(config, clock=clock) as runtime:
-            created = await run(
-                runtime, "create_message", who, {"content": "z"}, channel_id=channel
-            )
-            assert abs(created_ms(int(created.id)) - runtime.wall_ms()) < 60_000
+            new = await run(runtime, "create_message", who, {"content": "z"}, channel_id=channel)
+            for id in (first.id, new.id):
+                assert abs(created_ms(int(id)) - runtime.wall_ms()) < 3_600_000
             assert (await run(runtime, "check_storage", OPERATOR, None)).faults == []
             (state,) = await runtime.metadata.read_states(who.user_id)
-            assert state.last_message_id <= int(created.id), "what comes now is unread"
+            assert state.last_message_id <= int(new.id), "what comes now is unread"
 
 
 @pytest.mark.parametrize("ahead_s", [10 * YEAR_S, -1_800_000_000.0], ids=["2037", "1970"])
@@ -151,18 +134,3 @@ async def test_a_leader_recovers_only_the_partitions_that_it_takes_over() -> Non
         assert await take_over(dm, guild) == (skewed, [skewed, future, skewed])
         await store.mark_read(states, [])
         assert await take_over(dm, guild) == (skewed, [future] * 3), "the recovery runs once"
-
-
-async def test_the_check_reports_the_channels_of_other_leaders() -> None:
-    app = await AppHarness.build(4)
-    try:
-        assert await future_ids.find_problems(app.coordinator) == []
-        app.leader.ids = SnowflakeGenerator(1, first_id(app.leader.wall_ms() + int(1000 * YEAR_S)))
-        who = Principal(kind="user", user_id=ANN)
-        sent = await run(app.leader, "create_message", who, {"content": "x"}, channel_id=TEXT)
-        assert app.coordinator.ids.last < int(sent.id)
-        assert (await future_ids.find_problems(app.coordinator))[1:] == [
-            f"Channel {TEXT} has messages from the future: {sent.id} to {sent.id}."
-        ]
-    finally:
-        await app.close()

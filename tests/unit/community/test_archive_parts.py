@@ -20,7 +20,7 @@ from tests.support.html_page import HtmlPage
 
 SHOWN = {
     "Message": "id author_id content edited_at_ms embeds reference attachments stickers components"
-    " via poll",
+    " via poll own_time_ms",
     "MessageReference": "channel_id message_id",
     "WebhookOrigin": "name",
     "Attachment": "id filename size blob content_type width height description title",

@@ -118,6 +118,7 @@ WRITTEN = {
     "message-v1-public.bin": structs.replace(PLAIN, public=True),
     "message-v1-bridged.bin": structs.replace(PLAIN, bridge="inbound"),
     "message-v1-unread.bin": structs.replace(PLAIN, keeps_unread=True),
+    "message-v1-own-time.bin": structs.replace(PLAIN, own_time_ms=1 << 41),
     "message-v1-webhook-creator.bin": structs.replace(PLAIN, via=WebhookOrigin(3, creator_id=4)),
     "message-v1-greeting.bin": structs.replace(PLAIN, via=WebhookOrigin(3, is_greeting=True)),
     "message-v1-interaction-private.bin": structs.replace(
@@ -144,6 +145,7 @@ TODAY = {
     "message-v1-public.bin",
     "message-v1-bridged.bin",
     "message-v1-unread.bin",
+    "message-v1-own-time.bin",
 }
 
 
@@ -161,8 +163,9 @@ def test_the_current_form_is_unchanged(name: str):
     record, golden = encode_record(WRITTEN[name]), (GOLDEN_FORMATS / name).read_bytes()
     # The bytes differ only in the length of the array, and in a null for each newer field.
     header = 3 if golden[1] == 0xDC else 1
-    newer = FIELDS - len(msgspec.msgpack.decode(golden[1:]))
-    assert record == golden[:1] + b"\xdc\x00%c" % FIELDS + golden[1 + header :] + b"\xc0" * newer
+    count = FIELDS - (WRITTEN[name].own_time_ms is None)
+    newer = count - len(msgspec.msgpack.decode(golden[1:]))
+    assert record == golden[:1] + b"\xdc\x00%c" % count + golden[1 + header :] + b"\xc0" * newer
 
 
 def test_a_golden_file_has_the_last_field():

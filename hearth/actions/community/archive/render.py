@@ -83,6 +83,7 @@ async def render_messages(scope: ArchiveScope, public: Sequence[Message]) -> lis
                 links={r.key: links[r.key] for r in references[message.id] if r.key in links},
                 files=own_files(message),
                 edited_at_ms=message.edited_at_ms,
+                own_time_ms=message.own_time_ms,
                 reply_to=reply_to if reply_to and reply_to in authors else None,
                 source=source_links.get(message.id),
                 is_forward=message.forward is not None,

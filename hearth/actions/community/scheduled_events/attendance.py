@@ -29,7 +29,7 @@ from hearth.core.errors import (
     invalid_form,
 )
 from hearth.core.guilds.members import member_object
-from hearth.core.ids import created_ms
+from hearth.core.ids import raw_ms
 from hearth.core.operations import operation
 from hearth.core.rate_limits import Rate
 from hearth.core.serialization import timestamp
@@ -57,7 +57,7 @@ async def list_guild_scheduled_event_exception_users(
 ) -> list[AttendanceObject]:
     """List an occurrence's attendees, including users who attend the whole series."""
     event, occurrence_id = await load_event(scope), guild_scheduled_event_exception_id
-    original_ms = created_ms(occurrence_id)
+    original_ms = raw_ms(occurrence_id)
     if original_ms >= MAX_EVENT_TIME_MS or not is_occurrence(event, original_ms):
         raise ApiError(UNKNOWN_SCHEDULED_EVENT)
     return await _list_attendees(scope, event, occurrence_id, query)

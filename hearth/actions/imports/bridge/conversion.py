@@ -15,7 +15,7 @@ from hearth.actions.messages.render import (
 )
 from hearth.core.errors import MISSING_PERMISSIONS, ApiError
 from hearth.core.guilds.channels import Channel
-from hearth.core.ids import created_ms
+from hearth.core.ids import raw_ms
 from hearth.core.imports.bridge.models import (
     INBOUND,
     OUTBOUND,
@@ -115,11 +115,11 @@ class MessageConverter:
         if label := next((label for label, applies in omitted.items() if applies), None):
             url = f"{link.client.url}/channels/{link.guild_id}/{stream.remote_id}/{foreign.id}"
             lines.append(f"-# {label} on Discord: <{url}>")
-        written_ms = created_ms(foreign.id)
+        written_ms = raw_ms(foreign.id)
         has_own_text = message.type in USER_MESSAGE_TYPES and not (
             message.forward or message.flags & MessageFlag.IS_COMPONENTS_V2
         )
-        if has_own_text and created_ms(message.id) - written_ms > DATED_DELAY_MS:
+        if has_own_text and message.sent_at_ms - written_ms > DATED_DELAY_MS:
             lines.append(f"-# Sent <t:{written_ms // 1000}:f>")
         message = replace(message, content="\n".join(filter(None, lines)), bridge=INBOUND)
         return Converted(await self._ping_replied(message), version, losses)

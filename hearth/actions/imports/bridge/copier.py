@@ -36,7 +36,7 @@ from hearth.actions.threads.threads import announce_thread
 from hearth.actions.threads.update import set_thread_flag
 from hearth.core.errors import MESSAGE_BLOCKED, MISSING_PERMISSIONS, TITLE_BLOCKED, ApiError
 from hearth.core.guilds.channels import FORUM_TYPES, Channel, ChannelType
-from hearth.core.ids import created_ms
+from hearth.core.ids import raw_ms
 from hearth.core.imports.bridge.models import (
     INBOUND,
     BridgePair,
@@ -102,7 +102,7 @@ class Copier:
         draft, version, losses = await self.converter.convert(
             scope.channel, stream, foreign, _BLANK
         )
-        delay_ms = max(created_ms(link.client.current_id()) - created_ms(foreign.id), 0)
+        delay_ms = max(raw_ms(link.client.current_id()) - raw_ms(foreign.id), 0)
         is_counted = delay_ms <= MAX_LIVE_DELAY_MS and draft.type in USER_MESSAGE_TYPES
         await screen_message(scope, draft, None if is_counted else _BLANK)
         (referenced,) = await fetch_referenced(runtime, [draft])
@@ -232,7 +232,7 @@ class Copier:
             first = replace(first, content="") if first and is_by_owner else _by(owner)
         state = thread.thread_metadata
         started_ms = as_timestamp_ms(state.create_timestamp) if state and source else None
-        if (started_ms or created_ms(thread.id)) <= created_ms(link.row.skipped_id):
+        if (started_ms or raw_ms(thread.id)) <= raw_ms(link.row.skipped_id):
             scope = await self._open(link.id, first)  # The owner has dropped its title too.
             await self._store_thread(scope, id, thread, first, DELETED_NAME)
             return
@@ -333,8 +333,8 @@ class Copier:
     def _written_ms(self, foreign: ForeignMessage) -> int:
         if not foreign.id:  # A title has no time of its own.
             return self._runtime.wall_ms()
-        remote_ms = as_timestamp_ms(foreign.edited_timestamp) or created_ms(foreign.id)
-        now_ms = created_ms(self._link.client.current_id())
+        remote_ms = as_timestamp_ms(foreign.edited_timestamp) or raw_ms(foreign.id)
+        now_ms = raw_ms(self._link.client.current_id())
         return self._runtime.wall_ms() - max(now_ms - remote_ms, 0)
 
 

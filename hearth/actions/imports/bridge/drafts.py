@@ -72,7 +72,7 @@ async def admit(
     link: ChannelLink, access: RemoteAccess, channel: Channel, message: Message, *, is_edit: bool
 ) -> int:
     """Return the permissions with which a message crosses, or raise `WithheldError`."""
-    written_ms = (is_edit and message.edited_at_ms) or created_ms(message.id)
+    written_ms = (is_edit and message.edited_at_ms) or message.sent_at_ms
     if written_ms < created_ms(link.row.withheld_id):
         raise WithheldError("paused")
     if not await has_consent(link.runtime, link.guild_id, contributor_ids(message), written_ms):

@@ -18,7 +18,7 @@ from hearth.actions.messages.render import try_fetch_message
 from hearth.actions.threads.purge import ThreadSweep, change_thread, sweep_thread
 from hearth.core.guilds.channels import Channel, ChannelType
 from hearth.core.guilds.events import ChannelUpdate
-from hearth.core.ids import MAX_ID, created_ms
+from hearth.core.ids import MAX_ID, raw_ms
 from hearth.core.imports.bridge.models import (
     OFF,
     SENT_MARKS,
@@ -144,7 +144,7 @@ class Follower:
         is_stale = known not in (None, version) and not is_altered
         if not (has_new_text or is_stale) or not await link.verify():
             return
-        is_dropped = has_new_text and edited_ms < created_ms(link.row.skipped_id)
+        is_dropped = has_new_text and edited_ms < raw_ms(link.row.skipped_id)
         try:
             if is_dropped:
                 rest = _without_additions(local, foreign, DROPPED_TEXT)

@@ -10,7 +10,7 @@ from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.channels import Overwrite
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Snapshot
-from hearth.core.ids import first_id
+from hearth.core.ids import raw_id
 from hearth.core.imports.sanitize import as_timestamp_ms
 
 MAX_ENTRIES = 1000
@@ -42,7 +42,7 @@ class History:
 
     async def _list_changes(self, target_id: int, *actions: AuditAction) -> list[_Change]:
         """Return an object's later changes, newest first."""
-        after = first_id(self._at_ms + 1) - 1
+        after = raw_id(self._at_ms + 1) - 1
         entries = await self._link.runtime.metadata.audit_entries(
             self._link.guild_id, MAX_ENTRIES, after=after, target_id=target_id
         )

@@ -18,7 +18,7 @@ from hearth.actions.imports.bridge.follower import Follower
 from hearth.actions.imports.bridge.link import BlockedError, ChannelLink
 from hearth.actions.imports.bridge.one_sided import report_one_sided
 from hearth.core.guilds.channels import FORUM_TYPES, ChannelType
-from hearth.core.ids import MAX_ID, created_ms, first_id
+from hearth.core.ids import MAX_ID, created_ms, raw_id, raw_ms
 from hearth.core.imports.bridge.models import (
     LIVE,
     OFF,
@@ -50,7 +50,7 @@ class InboundReader:
     def __init__(self, link: ChannelLink, copier: Copier) -> None:
         self._link, self._copier, self._client = link, copier, link.client
         self.follower = Follower(link, copier)
-        self._start_id = first_id(created_ms(link.row.import_id) - COMPARED_HISTORY_MS)
+        self._start_id = raw_id(created_ms(link.row.import_id) - COMPARED_HISTORY_MS)
         self._floor_id = self.listed_id = self._start_id
         """The last scan has found every stream with unread messages below `listed_id`."""
         self._needs_scan = self._has_gap = True
@@ -149,8 +149,8 @@ class InboundReader:
             streams = await link.runtime.metadata.list_bridge_streams(link.id)
             read = {stream.remote_id: max(stream.last_id, stream.remote_id) for stream in streams}
             if not self._uncompared:
-                last_ms = created_ms(max([link.row.import_id, *read.values()]))
-                self._floor_id = first_id(last_ms - COMPARED_HISTORY_MS)
+                last_ms = max([created_ms(link.row.import_id), *map(raw_ms, read.values())])
+                self._floor_id = raw_id(last_ms - COMPARED_HISTORY_MS)
             for remote_id, last_id in (read | newest).items():
                 if last_id > self._floor_id:
                     self._uncompared[remote_id] = MAX_ID

@@ -20,7 +20,7 @@ from hearth.core.encryption import unseal
 from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.models import Snapshot
 from hearth.core.i18n.negotiation import get_translations
-from hearth.core.ids import created_ms, first_id
+from hearth.core.ids import created_ms, raw_id, raw_ms
 from hearth.core.imports.bridge import audience
 from hearth.core.imports.bridge.budget import PostBudget
 from hearth.core.imports.bridge.models import (
@@ -107,7 +107,7 @@ class ChannelLink:
     @property
     def takeover_id(self) -> int:
         """A remote ID from just before the bridge took the channel over from the import."""
-        return first_id(created_ms(self.row.first_id) - CLOCK_MARGIN_MS)
+        return raw_id(created_ms(self.row.first_id) - CLOCK_MARGIN_MS)
 
     @property
     def is_waiting(self) -> bool:
@@ -311,7 +311,7 @@ class ChannelLink:
         """Return whether other data has edited one of the bridge's posts since a remote ID."""
         known_id = max(pair.after_id for pair in await self.list_pairs(post.id))
         edited_ms = as_timestamp_ms(post.edited_timestamp) or 0
-        return known_id >= post.id and edited_ms > created_ms(max(known_id, after_id))
+        return known_id >= post.id and edited_ms > raw_ms(max(known_id, after_id))
 
     async def find_counterpart(self, stream_id: int, id: int, *, remote: bool = False) -> int:
         """Return a message's ID on the other side, or 0. Imported messages have the same one."""

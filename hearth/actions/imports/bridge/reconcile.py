@@ -11,7 +11,7 @@ from hearth.actions.imports.bridge.inbound import COMPARED_HISTORY_MS, InboundRe
 from hearth.actions.imports.bridge.link import ChannelLink, ignoring_deleted
 from hearth.core.commits import Entity
 from hearth.core.guilds.channels import Channel
-from hearth.core.ids import created_ms
+from hearth.core.ids import created_ms, raw_ms
 from hearth.core.imports.bridge.models import OFF, BridgeStream
 from hearth.core.imports.bridge.ports import RemoteAccess
 from hearth.core.imports.foreign import ForeignMessage
@@ -171,7 +171,7 @@ class Reconciler:
         if message.poll or (message.pinned and marks.pinned_at_ms is None):
             return True
         # Reactions from Hearth can hide new ones in the sum, but mostly on recent messages.
-        is_recent = created_ms(id) > created_ms(self._link.row.import_id) - COMPARED_HISTORY_MS
+        is_recent = raw_ms(id) > created_ms(self._link.row.import_id) - COMPARED_HISTORY_MS
         count = sum(tally.count for tally in marks.tallies)
         return is_recent or sum(reaction.count for reaction in message.reactions) > count
 

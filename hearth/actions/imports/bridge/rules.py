@@ -15,7 +15,7 @@ from hearth.core.guilds.bans import Ban
 from hearth.core.guilds.channels import Channel, ChannelType
 from hearth.core.guilds.members import Hold, Member
 from hearth.core.guilds.models import Snapshot
-from hearth.core.ids import MAX_ID, created_ms, first_id
+from hearth.core.ids import MAX_ID, created_ms, first_id, raw_ms
 from hearth.core.imports.authors import author_hashes
 from hearth.core.imports.bridge.models import BridgeMember
 from hearth.core.imports.bridge.ports import RemoteAccess
@@ -254,4 +254,4 @@ async def _author_permissions(
     else:  # After leaving, the former roles can only deny.
         member, bits = seen, client.get_permissions(access, 0, local_roles)
         bits &= client.get_permissions(access, remote_id, [*local_roles, *seen.roles])
-    return 0 if member.timeout_until_ms > created_ms(client.current_id()) else bits
+    return 0 if member.timeout_until_ms > raw_ms(client.current_id()) else bits

@@ -13,7 +13,7 @@ from hearth.actions.imports.bridge.service import open_client
 from hearth.actions.imports.convert_messages import ConvertedPage, build_rows
 from hearth.actions.imports.job import ImportJob
 from hearth.core.guilds.channels import Channel
-from hearth.core.ids import created_ms
+from hearth.core.ids import created_ms, raw_ms
 from hearth.core.imports.bridge.models import OFF, BridgedChannel
 from hearth.core.imports.bridge.ports import BridgeClient
 from hearth.core.imports.foreign import ForeignChannel, ForeignMessage, ForeignUser, ImportLoss
@@ -41,7 +41,7 @@ class SyncFilter:
     def _applies(self, message: ForeignMessage) -> bool:
         if not self._is_active:
             return False
-        written_ms = as_timestamp_ms(message.edited_timestamp) or created_ms(message.id)
+        written_ms = as_timestamp_ms(message.edited_timestamp) or raw_ms(message.id)
         return written_ms >= self._since_ms
 
     def _open(self, channel_id: int) -> tuple[ChannelLink, Copier]:

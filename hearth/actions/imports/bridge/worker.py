@@ -30,7 +30,7 @@ from hearth.actions.messages.bridge import expire_consents, load_consent_expiry_
 from hearth.actions.messages.consumers.journal import drain
 from hearth.actions.webhooks import crossposts
 from hearth.core.errors import ApiError
-from hearth.core.ids import MAX_ID, created_ms
+from hearth.core.ids import MAX_ID, raw_ms
 from hearth.core.imports.bridge import models
 from hearth.core.imports.bridge.audience import holds, is_wider, local_audience, propose
 from hearth.core.imports.bridge.ports import (
@@ -208,7 +208,7 @@ class ChannelWorker:
             raise BlockedError("audience_differs")
         webhook = await link.client.open_webhook(link.id)
         if not link.row.webhook_id and link.row.import_id < webhook.id < self._created_id:
-            await self._expire_consents(created_ms(webhook.id))
+            await self._expire_consents(raw_ms(webhook.id))
         sealed = runtime.seal(WEBHOOK_KEY_PURPOSE, webhook.token.encode())
         await link.update(webhook_id=webhook.id, webhook_token=sealed)
         return access.channel, agreement

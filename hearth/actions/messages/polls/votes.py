@@ -244,6 +244,9 @@ async def end_due_polls(runtime: Runtime) -> float:
     for poll in polls:
         if (remaining_ms := poll.ends_at_ms - runtime.wall_ms()) > 0:
             return min(remaining_ms / 1000, CHECK_INTERVAL_S)
+        runtime.clock_watch.check()
+        if poll.corrected_end_ms > runtime.wall_ms():
+            continue  # The clock has jumped, and the end is about to move.
         params = {"channel_id": poll.channel_id, "message_id": poll.message_id}
         try:
             await dispatch(runtime, end_poll, SYSTEM, params)

@@ -8,7 +8,7 @@ from hearth.actions.moderation.undo.step import UndoStep
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.member_overwrites import with_access
 from hearth.core.guilds.members import Member
-from hearth.core.ids import created_ms
+from hearth.core.ids import clock_shift_ms, created_ms
 from hearth.core.moderation.undo.effects import conflict_keys, removal_key, role_holder_key
 from hearth.core.moderation.undo.forms import HOUR_S, EffectStatus
 from hearth.core.moderation.undo.models import (
@@ -121,6 +121,8 @@ def revert_member_field(step: UndoStep, effect: FieldChanged) -> None:
     id, field, old, new = effect.id, effect.field, effect.old, effect.new
     member = step.draft.members.get(id)
     status: EffectStatus = "gone" if member is None else "done"
+    if field == TIMEOUT_FIELD and isinstance(new, int):
+        new += clock_shift_ms(step.action.id)
     if member is not None and (current := getattr(member, field)) != old:
         stored = step.draft.members.stored.get(id, member)
         status = step.get_status(

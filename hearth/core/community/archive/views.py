@@ -4,6 +4,7 @@ from typing import Literal
 
 from msgspec import Struct
 
+from hearth.core.ids import created_ms
 from hearth.core.messages.files.attachments import Attachment
 from hearth.core.text.references import PageLink
 
@@ -60,6 +61,12 @@ class ArchiveMessage(Struct, kw_only=True):
     is_forward: bool = False
     hidden_before: int = 0
     """How many of the page's omitted replies precede this one."""
+    own_time_ms: int | None = None
+
+    @property
+    def sent_at_ms(self) -> int:
+        """Return the time at which the message was sent."""
+        return self.own_time_ms or created_ms(self.id)
 
 
 class ArchivePost(Struct, kw_only=True):

@@ -4,7 +4,7 @@ from typing import Final
 
 from msgspec import Struct
 
-from hearth.core.ids import first_id
+from hearth.core.ids import raw_id
 from hearth.core.wire_names import wire_name
 
 STAGE: Final = 1
@@ -55,7 +55,7 @@ class EventException(Struct, frozen=True, gc=False, kw_only=True, omit_defaults=
     @property
     def id(self) -> int:
         """The ID of the occurrence: its regular start as a snowflake."""
-        return first_id(self.original_ms)
+        return raw_id(self.original_ms)
 
 
 @wire_name("ScheduledEvent")

@@ -13,7 +13,7 @@ from hearth.core.community.scheduled_events.models import (
     Recurrence,
     ScheduledEvent,
 )
-from hearth.core.ids import first_id
+from hearth.core.ids import raw_id
 from hearth.core.notifications.models import find_time_zone
 
 MAX_GAP_DAYS: Final = 8 * 366
@@ -33,7 +33,7 @@ class Occurrence(NamedTuple):
     @property
     def id(self) -> int:
         """The regular start time as a snowflake. Exceptions and RSVPs refer to it."""
-        return first_id(self.original_ms)
+        return raw_id(self.original_ms)
 
 
 def next_start(rule: Recurrence, after_ms: int) -> int | None:

@@ -4,7 +4,7 @@ from hashlib import sha256
 
 from msgspec import Struct
 
-from hearth.core.ids import created_ms
+from hearth.core.ids import raw_ms
 from hearth.core.wire_names import wire_name
 
 STARTING, LIVE, PAUSED, OFF, FINISHED = "starting", "live", "paused", "off", "finished"
@@ -125,7 +125,7 @@ class BridgedChannel(Struct, frozen=True, gc=False, kw_only=True):
     @property
     def pause_notice_id(self) -> int:
         """The local ID of this pause's notice, below any message's. The next one ends the pause."""
-        return 2 * created_ms(self.resumed_id)
+        return 2 * raw_ms(self.resumed_id)
 
 
 @wire_name("BridgeStream")

@@ -9,6 +9,7 @@ from typing import Annotated, Literal
 
 from msgspec import UNSET, Meta, Struct, UnsetType
 
+from hearth.core.ids import clock_shift_ms
 from hearth.core.messages.embeds import EmbedFieldObject, EmbedObject
 from hearth.core.messages.reactions import ReactionEmoji, ReactionEmojiObject, reaction_emoji_object
 from hearth.core.serialization import Snowflake, encode, timestamp
@@ -75,6 +76,13 @@ class OpenPoll(Struct, frozen=True, gc=False, kw_only=True):
     message_id: int
     channel_id: int
     ends_at_ms: int
+    original_ends_at_ms: int | None = None
+    """The end that it had before a corrected clock moved it."""
+
+    @property
+    def corrected_end_ms(self) -> int:
+        """Return the end that keeps the poll's duration after all corrections of the clock."""
+        return (self.original_ends_at_ms or self.ends_at_ms) + clock_shift_ms(self.message_id)
 
 
 def vote_mark(answer_id: int) -> bytes:

@@ -9,7 +9,7 @@ from time import monotonic, time
 from typing import Any
 
 from hearth.core.guilds.channels import ChannelType
-from hearth.core.ids import created_ms, first_id
+from hearth.core.ids import raw_id, raw_ms
 from hearth.core.imports.bridge.models import BridgeMember
 from hearth.core.imports.bridge.payloads import BRIDGE_NAME
 from hearth.core.imports.bridge.ports import (
@@ -67,7 +67,7 @@ class DiscordBridge(DiscordSource):
         """The channel that a channel or thread belongs to."""
 
     def current_id(self, offset_ms: int = 0) -> int:
-        return first_id(int((time() + self._api.clock_offset_s) * 1000) + offset_ms)
+        return raw_id(int((time() + self._api.clock_offset_s) * 1000) + offset_ms)
 
     async def listen(self, on_event: Callable[[RemoteEvent], Awaitable[None]]) -> None:
         await DiscordGateway(self._api, self._token, partial(self._translate, on_event)).run()
@@ -170,7 +170,7 @@ class DiscordBridge(DiscordSource):
     async def _threads_since(self, channel_id: int, after: int) -> list[JsonObject]:
         threads = await self._open_threads(channel_id)
         for kind in ("public", "private"):
-            self._listed_ms[channel_id, kind] = created_ms(after) if after else 0
+            self._listed_ms[channel_id, kind] = raw_ms(after) if after else 0
         self._unread.clear()
         channel = (await self.get_access(channel_id)).channel
         async for page in self._channel_threads(channel):
@@ -340,7 +340,7 @@ class DiscordBridge(DiscordSource):
 def _parse_post(response: object) -> RemotePost:
     data = as_object(response)
     edited_ms = as_timestamp_ms(data.get("edited_timestamp"))
-    return RemotePost(parse_as(str, data.get("content")), first_id(edited_ms) if edited_ms else 0)
+    return RemotePost(parse_as(str, data.get("content")), raw_id(edited_ms) if edited_ms else 0)
 
 
 def _message_event(event: RemoteEvent, name: str, data: JsonObject) -> RemoteEvent:

@@ -11,7 +11,6 @@ from zlib import crc32
 from hearth.core.community.archive.parts import SPOILER_PREFIX, file_path
 from hearth.core.community.archive.views import ArchiveMessage, ArchivePart
 from hearth.core.i18n.texts import Translations
-from hearth.core.ids import created_ms
 from hearth.core.messages.embeds import LINK_SCHEMES, url_problem
 from hearth.core.messages.files.attachments import Attachment
 from hearth.core.messages.files.images import IMAGE_MIME_TYPES
@@ -121,7 +120,7 @@ class MessageView:
         renderer = HtmlRenderer(texts, message.names, self._base, in_feed, message.links)
         parts = [ArchivePart("markdown", message.text), *message.parts]
         self._content = render_parts(renderer, parts)
-        self._sent_at = iso_time(created_ms(message.id))
+        self._sent_at = iso_time(message.sent_at_ms)
         # A cursor leads to a reply wherever the pages before it end.
         is_first = path.endswith(f"/{message.id}")
         self.permalink = path if is_first else f"{path}?after={message.id - 1}#m{message.id}"
@@ -151,7 +150,7 @@ class MessageView:
     def byline(self, href: str) -> Markup:
         """Return the author and the date."""
         message, strings = self._message, self._texts.archive
-        day = _format_day(created_ms(message.id) // 86_400_000, self._texts.notifications.day)
+        day = _format_day(message.sent_at_ms // 86_400_000, self._texts.notifications.day)
         return fill(
             '<div class="byline">{}<bdi class="author">{}</bdi>{}{}{}</div>',
             avatar(message.author),
@@ -203,7 +202,7 @@ class MessageView:
             tag("title", title),
             tag("author", tag("name", message.author)),
             tag("published", self._sent_at),
-            tag("updated", iso_time(message.edited_at_ms or created_ms(message.id))),
+            tag("updated", iso_time(message.edited_at_ms or message.sent_at_ms)),
             *(tag("category", term=name) for name in tags),
             tag("content", str(self._body()), type="html")
             if summary is None

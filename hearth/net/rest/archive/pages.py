@@ -177,7 +177,7 @@ class Pages:
             shortened = None if budget.has_room else summary
             return budget.spend(view.feed_entry(title, post.tags, shortened))
 
-        changes = (post.first.edited_at_ms or created_ms(post.id) for post in page.posts)
+        changes = (post.first.edited_at_ms or post.first.sent_at_ms for post in page.posts)
         return tag(
             "feed",
             tag("id", url),

@@ -2,9 +2,10 @@
 
 from collections.abc import Collection
 
+from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.guilds.audit_log import AuditEntry
 from hearth.core.ids import MAX_ID
-from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.base import BaseQueries, in_partitions
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import SqlConnection, Value
 
@@ -13,6 +14,21 @@ AUDIT_LOG = Table(AuditEntry, "audit_log", ids=["id"], json=["changes", "options
 
 class AuditQueries(BaseQueries):
     """Queries for the audit log."""
+
+    async def guilds_with_deadlines(
+        self, after: int, actions: Collection[int], wall_ms: int, partitions: PartitionFilter
+    ) -> list[int]:
+        """Return the guilds with such entries above an ID, or with times in the future.
+
+        This reads whole tables, so it runs only after a correction of the clock.
+        """
+        types = ", ".join(str(int(action)) for action in actions)
+        source = (
+            f"FROM guilds WHERE {in_partitions('id', partitions)} AND (raid_detected_at_ms > ?"  # noqa: S608
+            f" OR id IN (SELECT guild_id FROM audit_log WHERE id > ? AND action_type IN ({types}))"
+            " OR id IN (SELECT guild_id FROM channels WHERE archive_changed_ms > ?))"
+        )
+        return await self._ids("id", source, wall_ms, after, wall_ms)
 
     async def audit_entries(
         self,

@@ -2,10 +2,11 @@
 
 from collections.abc import Iterable, Sequence
 from itertools import islice
+from typing import get_args
 
 from hearth.core.cluster.partitions import PartitionFilter
-from hearth.core.guilds.channels import Channel
-from hearth.core.ids import EPOCH_MS
+from hearth.core.guilds.channels import ArchiveMinutes, Channel
+from hearth.core.ids import EPOCH_MS, first_id
 from hearth.core.messages.search.titles import TitleCriteria
 from hearth.core.text.words import PHRASE_BREAK, fold, search_terms, signed_words
 from hearth.core.threads.models import PINNED, Thread, ThreadCount, ThreadFilter, ThreadMember
@@ -221,10 +222,15 @@ class ThreadQueries(BaseQueries):
     ) -> list[int]:
         """Return the guilds with active threads that are due to be archived, ascending."""
         limit = "CAST(? AS BIGINT) - auto_archive_duration * 60000"
+        # The first ID that keeps a thread active, for each duration.
+        durations = get_args(ArchiveMinutes)
+        cases = " ".join(f"WHEN {minutes} THEN CAST(? AS BIGINT)" for minutes in durations)
+        first_active = f"CASE auto_archive_duration {cases} END"
+        ids = [first_id(wall_ms - minutes * 60_000 + 1) for minutes in durations]
         source = (
             f"FROM channels WHERE archived = 0 AND {IS_THREAD} AND flags & {PINNED} = 0"
             f" AND {in_partitions('guild_id', partitions)}"
-            f" AND archive_changed_ms <= {limit} AND ({_LAST_ID} >> 22) + {EPOCH_MS} <= {limit}"
+            f" AND archive_changed_ms <= {limit} AND {_LAST_ID} < {first_active}"
             f" AND NOT {is_hidden_sql('channels.id')} GROUP BY guild_id ORDER BY guild_id"
         )
-        return await self._ids("guild_id", source, wall_ms, wall_ms)
+        return await self._ids("guild_id", source, wall_ms, *ids)

@@ -1,4 +1,5 @@
 // The client's side of Gateway v10 as a pure state machine: each input returns the outputs to run.
+import { type ClockCorrection, setClockCorrections } from "../core/api/snowflake.ts";
 import { GATEWAY_FORM } from "../core/api/early.ts";
 import { gateway } from "../i18n/gateway.ts";
 import type { Wire } from "./driver.ts";
@@ -90,6 +91,8 @@ export class Machine {
     switch (op) {
       case OP.HELLO:
         this.line.hello((d as { heartbeat_interval: number }).heartbeat_interval, now);
+        // After a correction, the times that the page has loaded are wrong, so it starts over.
+        if (setClockCorrections((d as { clock_corrections?: ClockCorrection[] }).clock_corrections ?? [])) this.forget();
         return this.introduce();
       case OP.ACK:
         this.line.acknowledged();

@@ -1,7 +1,7 @@
 // Reads the security history, and finds the alerts that this device should announce.
 import { request } from "../../api/client.ts";
 import type { SecurityEventObject, SecurityHistoryObject } from "../../core/api/schema.ts";
-import { compare, idAt } from "../../core/api/snowflake.ts";
+import { compare, rawIdAt } from "../../core/api/snowflake.ts";
 import type { Id } from "../../core/api/types.ts";
 import { isOwnEvent } from "../../core/users/securityEvents.ts";
 import { alertMark, dismissAlertsThrough, ownChanges, setSecurityAlerts } from "../../store/users/securityAlerts.ts";
@@ -18,7 +18,7 @@ async function listUnseenEvents(): Promise<{ events: SecurityEventObject[]; sinc
   const events: SecurityEventObject[] = [];
   for (;;) {
     const page = await listSecurityEvents(PAGE_SIZE, events.at(-1)?.id);
-    const since = alertMark() ?? idAt(Date.parse(page.session_started_at) + 1);
+    const since = alertMark() ?? rawIdAt(Date.parse(page.session_started_at) + 1);
     const unseen = page.events.filter((event) => compare(event.id, since) > 0);
     events.push(...unseen);
     // Harmless events must not push an alert out of view.

@@ -1,6 +1,6 @@
 // The author and one line of a message, at the top of its menu.
 import { type JSX, Show } from "solid-js";
-import { createdMs } from "../../core/api/snowflake.ts";
+import { sentMs } from "../../core/api/snowflake.ts";
 import type { Id, Message } from "../../core/api/types.ts";
 import { stamp } from "../../core/time/time.ts";
 import { authorName } from "../../store/guilds/guilds.ts";
@@ -14,7 +14,7 @@ export function MenuQuote(props: { message: Message; guildId?: Id }): JSX.Elemen
     <blockquote class={styles.quote}>
       <p class={styles.author}>
         <bdi class="cut">{authorName(props.guildId, props.message.author)}</bdi>
-        <time>{stamp(createdMs(props.message.id), today())}</time>
+        <time>{stamp(sentMs(props.message), today())}</time>
       </p>
       <Show when={isWrittenByPerson(props.message)}>
         <div class="cut" dir="auto">

@@ -1,6 +1,6 @@
 // A message of the timeline: its author, its content, and the ways to act on it.
 import { type Accessor, createMemo, createSignal, createUniqueId, type JSX, Suspense, untrack } from "solid-js";
-import { createdMs } from "../../core/api/snowflake.ts";
+import { sentMs } from "../../core/api/snowflake.ts";
 import { clockTime, full, stamp } from "../../core/time/time.ts";
 import { type Channel, isWebhook, type Message as MessageObject, MessageFlag } from "../../core/api/types.ts";
 import { markup } from "../../i18n/markup.ts";
@@ -82,7 +82,7 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
   const [over, setOver] = createSignal(false);
   const [menu, setMenu] = createSignal<Spot | null>(null);
   const selecting = () => isSelecting(props.channel.id);
-  const at = createdMs(id);
+  const at = sentMs(untrack(message));
   // A hidden timeline may have the same message.
   const labelId = createUniqueId();
   let article!: HTMLElement;

@@ -2,7 +2,7 @@
 import { createMemo, createSignal, type JSX, Show, Suspense, untrack } from "solid-js";
 import { lazy } from "../../ui/loading/lazy.ts";
 import { isOnlyMediaLink } from "../../core/messages/gifs/gif.ts";
-import { createdMs } from "../../core/api/snowflake.ts";
+import { sentMs } from "../../core/api/snowflake.ts";
 import { full, stamp } from "../../core/time/time.ts";
 import { type Channel, type Message, MessageFlag, MessageType } from "../../core/api/types.ts";
 import { serverText } from "../../i18n/index.ts";
@@ -99,8 +99,8 @@ export function MessageBody(props: Place & { elementId?: string }): JSX.Element 
         return (
           <p class={styles.system}>
             <SystemText message={props.message} name={props.name} channel={props.channel} />{" "}
-            <time class={styles.time} title={full(createdMs(id))}>
-              {stamp(createdMs(id), today())}
+            <time class={styles.time} title={full(sentMs(props.message))}>
+              {stamp(sentMs(props.message), today())}
             </time>
           </p>
         );

@@ -3,7 +3,7 @@ import { children, createSignal, For, type JSX, type Resource, Show, splitProps,
 import { meetThread } from "../../actions/threads/meeting.ts";
 import { brief } from "../../core/messages/brief.ts";
 import { textOf } from "../../core/bots/components.ts";
-import { createdMs } from "../../core/api/snowflake.ts";
+import { sentMs } from "../../core/api/snowflake.ts";
 import { stamp } from "../../core/time/time.ts";
 import { isWebhook, type Message, MessageFlag } from "../../core/api/types.ts";
 import { ageGate } from "../../i18n/ageGate.ts";
@@ -148,7 +148,7 @@ export function MessageCard(
         <AuthorFace author={author()} guildId={guildId()} size={24} />
         <b class="cut">{name()}</b>
         <AppMark message={own.message} />
-        <time class="soft small">{stamp(createdMs(own.message.id), today())}</time>
+        <time class="soft small">{stamp(sentMs(own.message), today())}</time>
       </p>
       <Show when={!isGated() && !isHidden()} fallback={placeholder()}>
         <Show when={textOf(shown()) || !(shown().attachments.length || shown().embeds.length || shown().sticker_items?.length)}>

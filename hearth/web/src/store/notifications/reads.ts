@@ -2,7 +2,7 @@
 import { createMemo, createRoot, mapArray } from "solid-js";
 import { createStore, produce, reconcile } from "solid-js/store";
 import type { UnreadStateObject } from "../../core/api/schema.ts";
-import { compare, createdMs, idAt, newer } from "../../core/api/snowflake.ts";
+import { compare, createdMs, newer, rawIdAt } from "../../core/api/snowflake.ts";
 import { isAside, isForum, isThread } from "../../core/threads/threads.ts";
 import { type Channel, type Id, type Message, type ReadState } from "../../core/api/types.ts";
 import { channels, hasMessageAccess, headBeforeEvent, isPrivate, isWritten } from "../guilds/channels.ts";
@@ -39,7 +39,7 @@ export function lastRead(channel: Channel): Id {
   const known = reads[channel.id]?.last;
   if (known && known !== "0") return known;
   const joined = channel.guild_id ? guilds[channel.guild_id]?.joined_at : undefined;
-  return joined ? idAt(Date.parse(joined)) : "0";
+  return joined ? rawIdAt(Date.parse(joined)) : "0";
 }
 
 const hasBadge = (channel: Channel): boolean => !isAside(channel) && hasMessageAccess(channel);

@@ -2,7 +2,7 @@
 import { createStore } from "solid-js/store";
 import { request } from "../../../api/client.ts";
 import type { RefreshedUrls } from "../../../core/api/schema.ts";
-import { createdMs } from "../../../core/api/snowflake.ts";
+import { sentMs } from "../../../core/api/snowflake.ts";
 import type { Message } from "../../../core/api/types.ts";
 import { serverNow } from "../../../core/time/serverClock.ts";
 import { isFuture } from "../../../store/time/clock.ts";
@@ -81,7 +81,7 @@ async function reloadSharedUrls({ channel_id, id }: Message): Promise<void> {
 
 /** Reload a message's links when they expire. A reader may have access to a relayed file only through its message. */
 export function watchSharedUrls(message: Message): void {
-  const urls = sharedUrls(message).filter((url) => expiryMs(url) > createdMs(message.id));
+  const urls = sharedUrls(message).filter((url) => expiryMs(url) > sentMs(message));
   const hasExpired = urls.some((url) => isStale(url) && isStale(replacements[keyOf(url)] ?? url));
   if (hasExpired && shouldRequest(message.id)) reloadSharedUrls(message).catch(() => requestedAt.delete(message.id));
 }

@@ -1,6 +1,6 @@
 // New messages for screen readers. The list itself stays silent.
 import { createMemo, type JSX } from "solid-js";
-import { compare, createdMs } from "../../../core/api/snowflake.ts";
+import { compare, sentMs } from "../../../core/api/snowflake.ts";
 import { clockTime } from "../../../core/time/time.ts";
 import type { Id } from "../../../core/api/types.ts";
 import { messages as words } from "../../../i18n/messages.ts";
@@ -22,7 +22,7 @@ export function Announcer(props: { channelId: Id; guildId?: Id }): JSX.Element {
       const old = before.id === null || (id !== "" && compare(id, before.id || "0") < 0);
       if (!message || old || message.author.id === myId()) return { id, said: "" };
       const name = authorName(props.guildId, message.author);
-      const said = words.timeline.said({ name, time: clockTime(createdMs(message.id)), text: plainText(previewSource(message), props.guildId) });
+      const said = words.timeline.said({ name, time: clockTime(sentMs(message)), text: plainText(previewSource(message), props.guildId) });
       return { id, said };
     },
     { id: null, said: "" },

@@ -1,6 +1,6 @@
 // Finds the place of each row. A row hears only of changes of its own place, because there are hundreds of rows.
 import { type Accessor, createComputed, createMemo, createSignal, onCleanup, untrack } from "solid-js";
-import { createdMs } from "../../../core/api/snowflake.ts";
+import { sentMs } from "../../../core/api/snowflake.ts";
 import { dayOf } from "../../../core/time/time.ts";
 import { type Id, isWebhook, MessageFlag } from "../../../core/api/types.ts";
 import { messages } from "../../../store/messages/messages.ts";
@@ -25,10 +25,10 @@ export function rowPlaces(channelId: Id, shown: Accessor<string[]>, newAfter: Ac
       return one && { key, author: myId(), at: one.at, day: dayOf(one.at), alone: one.replyTo !== undefined };
     }
     const message = untrack(() => messages[key]);
-    const at = createdMs(key);
-    // An ephemeral message is never unread, like the person's own.
-    if (message && message.flags & MessageFlag.EPHEMERAL) return { key, author: myId(), at, day: dayOf(at), alone: true };
     if (!message) return undefined;
+    const at = sentMs(message);
+    // An ephemeral message is never unread, like the person's own.
+    if (message.flags & MessageFlag.EPHEMERAL) return { key, author: myId(), at, day: dayOf(at), alone: true };
     // A webhook with another name or picture begins a new group.
     const { id, username, avatar } = message.author;
     return { key, author: isWebhook(message.author) ? `${id} ${avatar} ${username}` : id, at, day: dayOf(at), alone: message.type !== 0 };

@@ -1,6 +1,6 @@
 // The viewer's line with the author and date of a file's message, and the way to that message.
 import type { JSX } from "solid-js";
-import { createdMs } from "../../../core/api/snowflake.ts";
+import { sentMs } from "../../../core/api/snowflake.ts";
 import type { Message } from "../../../core/api/types.ts";
 import { stamp } from "../../../core/time/time.ts";
 import { files } from "../../../i18n/files.ts";
@@ -24,7 +24,7 @@ export function ViewerFooter(props: { message: Message; onClose: () => void }): 
       <AuthorFace author={props.message.author} guildId={guildId()} size={32} />
       <p class={styles.author}>
         <bdi class="cut">{authorName(guildId(), props.message.author)}</bdi>
-        <time class="cut small">{stamp(createdMs(props.message.id), today())}</time>
+        <time class="cut small">{stamp(sentMs(props.message), today())}</time>
       </p>
       <Button onClick={jump}>{files.jump}</Button>
     </div>

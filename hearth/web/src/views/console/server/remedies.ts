@@ -49,7 +49,6 @@ const OF_ALERT: Record<string, Remedy[]> = {
   "passkey-domain": [{ words: "people", page: "people" }],
   "undo-period": [{ words: "settings", page: "settings" }],
   "expiry-clock": [{ words: "guide", guide: "clock", manual: "operate/deletion.md#wrong-clocks-and-downtime" }],
-  "future-ids": [checks],
   "orphaned-messages": [{ words: "guide", guide: "orphans", manual: "operate/restore.md#orphaned-messages" }],
   "background-task": [checks, { words: "updates", page: "updates" }],
   "compaction": [checks],
