@@ -26,6 +26,7 @@ const OF_ALERT: Record<string, Remedy[]> = {
   "update-off": [{ words: "updates", page: "updates" }],
   "disk-low": disk,
   "disk-full": disk,
+  "disk-missing": [checks],
   "backup": [{ words: "backup", task: "backup" }, backups],
   "backup-test": [{ words: "backupTest", task: "backup_test" }, backups],
   "backup-place": [{ words: "backup", task: "backup" }, backups],
