@@ -758,9 +758,9 @@ class ModerationConfig(Struct, frozen=True, kw_only=True):
     """[Moderation](../moderate/index.md) in communities."""
 
     keep_deleted_hours: RetentionHours = 168
-    """How long moderator actions can be undone. After that, deleted channels, roles and messages
-    are erased. Local backups last this long too. A change also applies to earlier deletions, but a
-    lower value erases nothing for a day.
+    """How long moderator actions can be undone. After that, deleted communities, channels, roles
+    and messages are erased, and a transfer of ownership is final. Local backups last this long too.
+    A change also applies to earlier deletions, but a lower value erases nothing for a day.
     """
 
 

@@ -35,6 +35,7 @@ from hearth.core.guilds.events import ChannelUpdate
 from hearth.core.guilds.invites import Invite
 from hearth.core.guilds.members import Departure, Member
 from hearth.core.guilds.models import Guild, Snapshot
+from hearth.core.guilds.ownership import OwnerAction
 from hearth.core.guilds.partial import CommitMembers, keep_rows, next_summary
 from hearth.core.guilds.roles import Role
 from hearth.core.idempotency import Receipt
@@ -205,6 +206,7 @@ Entity = (
     | RetainedMember
     | RetainedMessage
     | RetainedBlob
+    | OwnerAction
     | ImportRun
     | ImportCursor
     | ImportedEntity

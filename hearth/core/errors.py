@@ -369,6 +369,12 @@ OWNS_GUILDS = ErrorSpec(
     "You must transfer ownership of any owned guilds before deleting your account",
     "Transfer or delete your guilds first.",
 )
+TRANSFER_REVERSIBLE = ErrorSpec(
+    0,
+    403,
+    "The former owner can still take this community back",
+    "Wait until the undo period is over, or ask an operator to delete it permanently.",
+)
 NOT_IN_VOICE = ErrorSpec(
     40032,
     400,

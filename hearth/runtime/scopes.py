@@ -5,6 +5,7 @@ from functools import partial
 from typing import ClassVar
 
 import msgspec
+from msgspec.structs import replace
 
 from hearth.core.commits import Entity
 from hearth.core.errors import (
@@ -35,6 +36,7 @@ from hearth.core.guilds.models import Guild, Snapshot
 from hearth.core.guilds.roles import Role
 from hearth.core.messages.files.attachments import Upload
 from hearth.core.moderation.automod.rules import Violation
+from hearth.core.moderation.undo.models import ModeratorAction
 from hearth.core.operations import Principal
 from hearth.core.patch import FieldChange
 from hearth.core.permissions import (
@@ -81,6 +83,7 @@ class Scope:
     """The base of all scopes: runtime, aggregate, caller and path parameters."""
 
     __slots__ = (
+        "action_group_id",
         "aggregate",
         "automod_matches",
         "caller",
@@ -108,6 +111,8 @@ class Scope:
         self.automod_matches: Sequence[Violation] = ()
         """Automod matches for a message that is not stored yet."""
         self.rollback = RollbackStack()
+        self.action_group_id = 0
+        """Joins this request's undoable actions. A later batch sets that of its request."""
 
     has_snapshot: ClassVar[bool] = False
     """Whether the aggregate is a guild or a DM, and has a snapshot."""
@@ -429,10 +434,8 @@ class GuildScope(Scope):
         entries = [self.audit_entry(draft) for draft in audit]
         before, removed = self.aggregate.snapshot or self.snapshot, [*delete, *hide]
         if entries and not recorded:
-            store_only = [
-                *store_only,
-                *await record_commit(self.runtime, before, entries, save, removed),
-            ]
+            rows = await record_commit(self.runtime, before, entries, save, removed)
+            store_only = [*store_only, *self.group_actions(rows)]
         save = [with_moderated_fields(before, each, self.caller.user_id) for each in save]
         save, events = await give_auto_role_on_release(self.runtime, before, save, events)
         extra = await offboard(self.runtime, before, entries, save, removed)
@@ -452,6 +455,18 @@ class GuildScope(Scope):
                 [*store_only, *follow_ups],
                 hide,
             )
+
+    def action_group(self) -> int:
+        """Return the group of this request's undoable actions."""
+        self.action_group_id = self.action_group_id or self.runtime.make_id()
+        return self.action_group_id
+
+    def group_actions(self, rows: Sequence[Entity]) -> list[Entity]:
+        """Put the actions among some rows into this request's group."""
+        return [
+            replace(row, group_id=self.action_group()) if type(row) is ModeratorAction else row
+            for row in rows
+        ]
 
     async def write_audit(self, audit: AuditDraft) -> None:
         """Store and publish an audit entry for a change outside SQL; needs no lock."""

@@ -1,6 +1,5 @@
-"""Guilds: read, create, change, leave and delete (Discord reference, "Guild resource")."""
+"""Guilds: read, create, change and leave (Discord reference, "Guild resource")."""
 
-import logging
 from collections.abc import Mapping, Sequence
 from typing import Any
 
@@ -18,10 +17,10 @@ from hearth.core.errors import (
     INVALID_GUILD,
     MAX_GUILDS,
     MISSING_PERMISSIONS,
-    UNKNOWN_MEMBER,
     ApiError,
     invalid_form,
 )
+from hearth.core.events.base import Event
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.channels import Channel, ChannelType, OverwriteType
 from hearth.core.guilds.events import GuildMemberRemove, GuildUpdate
@@ -41,15 +40,10 @@ from hearth.core.operations import operation
 from hearth.core.patch import FieldChange, diff_fields
 from hearth.core.permissions import ALL_PERMISSIONS, DEFAULT_PERMISSIONS, P
 from hearth.core.rate_limits import Rate
-from hearth.core.users.auth.models import ACTIVE
 from hearth.core.validation import FormProblem
 from hearth.core.voice.temporary_channels import is_lobby
-from hearth.runtime.follow_ups import batch_step, follow_up
-from hearth.runtime.maintenance import erase_guild_batch
 from hearth.runtime.refetch import refetch
-from hearth.runtime.scopes import AuditDraft, GuildLeaderScope, GuildScope, UserScope
-
-logger = logging.getLogger(__name__)
+from hearth.runtime.scopes import AuditDraft, GuildScope, UserScope
 
 MAX_GUILDS_PER_USER, MAX_GUILDS_PER_BOT = 100, 10
 """Accounts that are in this many guilds cannot create another."""
@@ -100,13 +94,15 @@ async def get_guild(scope: GuildScope, query: GuildQuery) -> GuildObject:
     return guild_object(scope.snapshot, with_counts=query.with_counts)
 
 
-@operation("PATCH", "/guilds/{guild_id}", commits=True, body_bytes=IMAGE_BODY_BYTES)
-async def update_guild(scope: GuildScope, body: GuildPatch) -> GuildObject:
-    """Update a guild with MANAGE_GUILD.
-
-    Only the owner can change the owner, and only administrators the features COMMUNITY and
-    DISCOVERABLE.
-    """
+async def patch_guild(
+    scope: GuildScope,
+    body: GuildPatch,
+    *,
+    rows: Sequence[Entity] = (),
+    obsolete_rows: Sequence[Entity] = (),
+    events: Sequence[Event] = (),
+) -> GuildObject:
+    """Update a guild, in one transaction with some rows. The caller checks a new `owner_id`."""
     before = scope.guild
     values = body.values()
     owner_id = before.owner_id if body.owner_id is UNSET else body.owner_id
@@ -114,7 +110,6 @@ async def update_guild(scope: GuildScope, body: GuildPatch) -> GuildObject:
     if owner_id == before.owner_id or values or image_fields or body.features is not UNSET:
         scope.require(P.MANAGE_GUILD)
     if owner_id != before.owner_id:
-        await _validate_ownership_transfer(scope, owner_id)
         values["owner_id"] = owner_id
     if body.features is not UNSET:
         values["features"] = _apply_features(scope, body.features or ())
@@ -124,8 +119,8 @@ async def update_guild(scope: GuildScope, body: GuildPatch) -> GuildObject:
     problems = [*_channel_problems(scope.snapshot.channels, values), *_community_problems(after)]
     if problems:
         raise invalid_form(*problems)
-    store_only: list[Entity] = []
-    delete: list[Entity] = []
+    store_only = [*rows]
+    delete = [*obsolete_rows]
     for name in image_fields:
         path = f"{GUILD_IMAGE_PATHS[name]}/{before.id}"
         change = await prepare_image_change(
@@ -139,7 +134,7 @@ async def update_guild(scope: GuildScope, body: GuildPatch) -> GuildObject:
             save=[after],
             delete=delete,
             audit=[AuditDraft(AuditAction.GUILD_UPDATE, before.id, _audit_changes(before, after))],
-            events=[GuildUpdate()],
+            events=[GuildUpdate(), *events],
             store_only=store_only,
         )
     return guild_object(scope.aggregate.snapshot or scope.snapshot)
@@ -169,9 +164,7 @@ async def save_new_guild(
         account = await runtime.metadata.account(caller_id)
         if account is None or not account.operator:
             raise ApiError(GUILD_CREATION_RESTRICTED)
-    limit = MAX_GUILDS_PER_BOT if scope.caller.kind == "bot" else MAX_GUILDS_PER_USER
-    if len(await runtime.metadata.user_guild_ids(caller_id)) >= limit:
-        raise ApiError(MAX_GUILDS)
+    await require_room_for_guild(scope)
     guild_id = runtime.make_id()
     roles, role_ids = _new_roles(scope, guild_id, body)
     channels, channel_ids = _new_channels(scope, guild_id, body, role_ids)
@@ -209,16 +202,11 @@ async def save_new_guild(
     )
 
 
-@operation("DELETE", "/guilds/{guild_id}", commits=True, extension=True)
-async def delete_guild(scope: GuildScope) -> None:
-    """Delete a guild with everything in it. Only its owner can."""
-    await _delete_guild(scope)
-
-
-@operation("POST", "/guilds/{guild_id}/delete", commits=True, extension=True)
-async def delete_guild_by_post(scope: GuildScope) -> None:
-    """Delete a guild. User clients call this alias of delete_guild."""
-    await _delete_guild(scope)
+async def require_room_for_guild(scope: UserScope) -> None:
+    """Raise 30001 if the caller is in too many guilds to get another of their own."""
+    limit = MAX_GUILDS_PER_BOT if scope.caller.kind == "bot" else MAX_GUILDS_PER_USER
+    if len(await scope.runtime.metadata.user_guild_ids(scope.caller.user_id)) >= limit:
+        raise ApiError(MAX_GUILDS)
 
 
 class LeaveGuildScope(GuildScope):
@@ -241,39 +229,11 @@ async def leave_guild(scope: LeaveGuildScope) -> None:
     await scope.commit(save=cleanup.save, delete=delete, audit=cleanup.audit, events=events)
 
 
-async def _delete_guild(scope: GuildScope) -> None:
-    guild = scope.guild
-    _require_owner(scope)
-    step = batch_step("erase_guild", guild.id)
-    async with follow_up(scope, step, background=True) as entries:
-        await scope.commit(delete=[guild], store_only=entries)
-
-
-@operation(name="erase_guild")
-async def erase_guild(scope: GuildLeaderScope, guild_id: int) -> bool:
-    """Erase one batch of a deleted guild's rows, and return whether any may be left."""
-    has_more = await erase_guild_batch(scope.runtime, guild_id)
-    if not has_more:
-        logger.info("deleted community erased guild=%d", guild_id)
-    return has_more
-
-
-def _require_owner(scope: GuildScope) -> None:
+def require_owner(scope: GuildScope) -> None:
+    """Raise 50013 unless the caller is the owner, the operator or the server."""
     if scope.member is not None and scope.member.user_id != scope.guild.owner_id:
         raise ApiError(MISSING_PERMISSIONS)
     scope.require_mfa(P.ADMINISTRATOR)
-
-
-async def _validate_ownership_transfer(scope: GuildScope, owner_id: int) -> None:
-    _require_owner(scope)
-    if owner_id not in scope.snapshot.members:
-        raise ApiError(UNKNOWN_MEMBER)
-    if scope.aggregate.user(owner_id).bot:
-        raise invalid_form((("owner_id",), "USER_IS_BOT", "A bot cannot own a guild."))
-    account = await scope.runtime.metadata.account(owner_id)
-    if account is not None and account.disabled != ACTIVE:
-        text = "This member's account is disabled. Choose another member."
-        raise invalid_form((("owner_id",), "USER_IS_DISABLED", text))
 
 
 def _apply_features(scope: GuildScope, requested: Any) -> tuple[str, ...]:
@@ -288,7 +248,7 @@ def _apply_features(scope: GuildScope, requested: Any) -> tuple[str, ...]:
     if (enabled ^ {*before}) & {"COMMUNITY", DISCOVERABLE_FEATURE}:
         scope.require(P.ADMINISTRATOR)
     if PRUNE_REQUIRES_ADMIN in enabled ^ {*before}:
-        _require_owner(scope)
+        require_owner(scope)
     if DISCOVERABLE_FEATURE in enabled - {*before} and not scope.runtime.settings.discovery:
         text = "The operator of this server has turned discovery off."
         raise invalid_form((("features",), "DISCOVERY_DISABLED", text))

@@ -1,14 +1,16 @@
 """Undoes an import: deletes its guild, with messages, files and unclaimed authors."""
 
-from hearth.actions.guilds.guilds import delete_guild
+from hearth.actions.community.former_guilds import start_erasing_guild
+from hearth.actions.community.ownership import delete_guild
 from hearth.actions.imports.job import ImportJob
 from hearth.actions.imports.ledger import get_creating_import_id, load_imported_message_ids
 from hearth.actions.messages.consumers import search
 from hearth.actions.messages.render import decode_messages
 from hearth.core.errors import UNKNOWN_GUILD, ApiError
+from hearth.core.guilds.ownership import OwnerProof
 from hearth.core.imports.forms import ImportUndoPreview
 from hearth.core.imports.models import ImportRun, ImportStatus
-from hearth.core.operations import OPERATOR
+from hearth.core.operations import OPERATOR, SYSTEM
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.maintenance import finish_purges
 from hearth.runtime.runtime import Runtime
@@ -23,10 +25,11 @@ async def undo_import(job: ImportJob) -> None:
     runtime, run = job.runtime, job.run
     if (guild_id := await _get_created_guild_id(runtime, run)) is not None:
         try:
-            await dispatch(runtime, delete_guild, OPERATOR, {"guild_id": guild_id})
+            await dispatch(runtime, delete_guild, OPERATOR, {"guild_id": guild_id}, OwnerProof())
         except ApiError as exc:
             if exc.error is not UNKNOWN_GUILD:  # The owner may have deleted it first.
                 raise
+        await dispatch(runtime, start_erasing_guild, SYSTEM, {"guild_id": guild_id})
     # The same IDs can be imported again, so no trace of them may remain.
     await finish_purges(runtime)
     if runtime.search.index is not None:

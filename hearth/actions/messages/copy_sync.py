@@ -27,6 +27,7 @@ from hearth.core.commits import Commit
 from hearth.core.errors import ApiError
 from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.models import Guild
+from hearth.core.guilds.ownership import OwnerAction
 from hearth.core.ids import MAX_ID
 from hearth.core.imports.bridge.models import INBOUND
 from hearth.core.messages.erasure.edits import trim_copy, with_copied_ids
@@ -94,7 +95,8 @@ async def run_copy_sync(runtime: Runtime) -> None:
 
     def wake(aggregate: object, before: object, commit: Commit) -> None:
         if commit.delete and any(
-            isinstance(n, Channel | Guild | User | DeletedChannel) for n in commit.delete
+            isinstance(n, Channel | Guild | User | DeletedChannel | OwnerAction)
+            for n in commit.delete
         ):
             wakeup.set()
 
@@ -181,7 +183,8 @@ class CopyScope(SystemScope):
 async def sync_copy(scope: CopyScope, body: MessageCopy) -> None:
     """Sync one copy. This runs in the copy's leader, which need not lead the source."""
     runtime, aggregate = scope.runtime, scope.aggregate
-    if aggregate.snapshot is None:
+    # The copies in a deleted guild still follow their sources, because it may be restored.
+    if aggregate.snapshot is None and not await runtime.metadata.list_owner_actions(aggregate.id):
         await runtime.write([], [body])
         return
     async with runtime.messages.undo_locks.setdefault(aggregate.id, asyncio.Lock()):

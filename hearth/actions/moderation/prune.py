@@ -83,7 +83,7 @@ async def prune_guild(scope: GuildScope, body: PruneBody) -> PruneObject:
     filters = await _prune_filters(scope, days, included)
     pruned = [member async for members in filter_members(scope, filters) for member in members]
     first, rest = pruned[:BATCH_SIZE], [member.user_id for member in pruned[BATCH_SIZE:]]
-    id, user_id = scope.runtime.make_id(), scope.caller.user_id
+    id, user_id = scope.action_group(), scope.caller.user_id
     build_body = partial(PendingPrune, id, user_id, scope.reason, days, [*included])
     steps = batch_steps("resume_prune", scope.guild.id, rest, build_body)
     async with follow_up_in_batches(scope, steps) as entries:
@@ -110,6 +110,10 @@ async def resume_prune(scope: GuildScope, body: PendingPrune) -> None:
     """Remove those who are still inactive, unless a prune was undone or its moderator demoted."""
     resume_as_moderator(scope, body)
     scope.require(REQUIRED_PERMISSIONS)
+    scope.action_group_id = body.id
+    if await scope.runtime.metadata.is_group_undone(body.id):
+        return
+    # The batches of an earlier version have no group.
     if is_retry(scope) and await has_member_update(scope, "restored_members", after=body.id):
         return
     # The period keeps its start, so that a visit during a long delay counts.

@@ -179,11 +179,18 @@ class PendingDecision(Struct):
     user_id: int
     reason: str | None
     member_ids: list[int]
+    action_group_id: int = 0
 
 
 async def _decide_in_batches(scope: GuildScope, action: str, members: list[Member]) -> list[Member]:
     """Return the members who have left the queue."""
-    build_body = partial(PendingDecision, action, scope.caller.user_id, scope.reason)
+    build_body = partial(
+        PendingDecision,
+        action,
+        scope.caller.user_id,
+        scope.reason,
+        action_group_id=scope.action_group(),
+    )
     user_ids = [member.user_id for member in members]
     steps = batch_steps("resume_queue_decision", scope.guild.id, user_ids, build_body)
     async with follow_up_in_batches(scope, steps) as entries:
@@ -195,9 +202,12 @@ async def _decide_in_batches(scope: GuildScope, action: str, members: list[Membe
 
 @operation(name="resume_queue_decision", commits=True)
 async def resume_queue_decision(scope: GuildScope, body: PendingDecision) -> None:
-    """Decide about those who are still in the queue, unless the moderator was demoted."""
+    """Decide about those still in the queue, unless undone or the moderator was demoted."""
     resume_as_moderator(scope, body)
     scope.require(P.KICK_MEMBERS | (P.BAN_MEMBERS if body.action == "ban" else 0))
+    scope.action_group_id = body.action_group_id
+    if await scope.runtime.metadata.is_group_undone(body.action_group_id):
+        return
     members = filter(None, map(scope.snapshot.members.get, body.member_ids))
     queued = [member for member in members if member.holds & Hold.QUEUE]
     if body.action != "admit":

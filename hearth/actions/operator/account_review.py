@@ -7,6 +7,11 @@ from collections.abc import Sequence
 
 from msgspec import Struct, json
 
+from hearth.actions.community.former_guilds import (
+    describe_former_guilds,
+    list_own_actions,
+    restore_guild,
+)
 from hearth.actions.guilds.roles import delete_guild_member_role
 from hearth.actions.oauth.integrations import delete_guild_integration
 from hearth.actions.operator.account_deletion import erase_user, revoke_invite
@@ -130,7 +135,23 @@ async def load_review(
         )
         if not is_listed_elsewhere:
             items[item.type, item.id] = item  # A bot appears once, with its newest credential.
-    return [*items.values(), *created]
+    return [*items.values(), *await _load_transfers(runtime, user_id), *created]
+
+
+async def _load_transfers(runtime: Runtime, user_id: int) -> list[ReviewItem]:
+    """Return the guilds that a user has given away, and can still take back."""
+    actions = [row for row in await list_own_actions(runtime, user_id) if not row.is_deletion]
+    return [
+        ReviewItem(
+            type="ownership",
+            id=guild.id,
+            name=guild.name,
+            created_at=guild.created_at,
+            recent=True,
+            removable=True,
+        )
+        for guild in (await describe_former_guilds(runtime, actions)).guilds
+    ]
 
 
 def _may_remove(grant: Grant, user_id: int, session_id: int | None, wall_ms: int) -> bool:
@@ -262,6 +283,9 @@ async def _remove(scope: Scope, user_id: int, type: ItemType, id: str) -> bool:
         case "invite":
             params = {"user_id": user_id, "invite": id}
             await dispatch(runtime, revoke_planted_invite, SYSTEM, params)
+        case "ownership":
+            params = {"guild_id": int(id), "user_id": user_id}
+            await dispatch(runtime, restore_guild, SYSTEM, params)
         case "friend":
             user = Principal(kind="user", user_id=user_id)
             await dispatch(runtime, delete_relationship, user, {"user_id": int(id)})

@@ -10,8 +10,8 @@ from typing import Annotated, TypeVar
 from msgspec import Meta, Struct
 
 from hearth.actions.bots.developer_portal import rotate_bot_token
+from hearth.actions.community.ownership import delete_guild, update_guild
 from hearth.actions.guilds.bans import ban_user_from_guild, list_guild_bans, unban_user_from_guild
-from hearth.actions.guilds.guilds import delete_guild, update_guild
 from hearth.actions.guilds.invites import create_channel_invite, invite_revoke, list_guild_invites
 from hearth.actions.guilds.members import list_guild_members, search_guild_members
 from hearth.actions.guilds.roles import (
@@ -51,6 +51,7 @@ from hearth.core.guilds.bans import BanObject, BanPut, BansQuery, DeleteSeconds
 from hearth.core.guilds.forms import GuildPatch
 from hearth.core.guilds.invites import InviteCreateForm, InviteObject
 from hearth.core.guilds.members import MemberObject, MemberSearchQuery, MembersQuery
+from hearth.core.guilds.ownership import OwnerProof
 from hearth.core.guilds.roles import Role, RoleObject
 from hearth.core.ids import MAX_ID
 from hearth.core.messages.events import MessageDelete
@@ -290,10 +291,10 @@ async def list_members_as_operator(scope: OperatorScope, body: MemberPageForm) -
 
 @operation(name="delete_guild_as_operator")
 async def delete_guild_as_operator(scope: OperatorScope, body: GuildSelector) -> AffectedId:
-    """Delete a guild and everything in it."""
+    """Delete a guild and everything in it. Only an operator can restore it."""
     guild_id = await find_guild_id(scope.runtime, body.guild)
     await log_operator_action(scope, "delete_guild", guild_id)
-    await _call_as_operator(scope, delete_guild, {"guild_id": guild_id})
+    await _call_as_operator(scope, delete_guild, {"guild_id": guild_id}, OwnerProof())
     return AffectedId(str(guild_id))
 
 

@@ -6,8 +6,8 @@ from hearth.actions.messages.authored import iter_candidates
 from hearth.actions.messages.bulk_delete import PAGE_SIZE, delete_with_undo
 from hearth.actions.messages.orphans import delete_orphans, find_orphan_aggregate
 from hearth.actions.messages.render import decode_messages
-from hearth.actions.threads.purge import ThreadSweep, sweep_threads
-from hearth.core.errors import UNAUTHORIZED, ApiError
+from hearth.actions.threads.purge import purge_threads
+from hearth.core.errors import UNAUTHORIZED, UNKNOWN_GUILD, ApiError
 from hearth.core.imports.authors import ALL_GUILDS, PURGED, hash_author_id
 from hearth.core.imports.claims.models import ERASED, Objection
 from hearth.core.messages.erasure.models import Erasure
@@ -16,7 +16,7 @@ from hearth.runtime.dispatch import dispatch, dispatch_to_all
 from hearth.runtime.maintenance import redact, unknown_channels
 from hearth.runtime.partitions import NotLeaderError
 from hearth.runtime.runtime import Runtime
-from hearth.runtime.scopes import ChannelScope, GuildScope, SystemScope
+from hearth.runtime.scopes import ChannelScope, GuildLeaderScope, GuildScope, SystemScope
 
 
 class PurgeForm(Struct):
@@ -40,7 +40,7 @@ async def purge_users(runtime: Runtime, user_ids: list[int]) -> None:
         if ids := [item.id for item in decode_messages(page) if item.author_id in authors]:
             await _request_deletion(runtime, channel_id, PurgeForm(user_ids, ids))
     for guild_id in await metadata.guilds_with_threads_by(user_ids):
-        await sweep_threads(runtime, guild_id, [*map(ThreadSweep, user_ids)])
+        await purge_threads(runtime, guild_id, user_ids)
     for user_id in user_ids:
         await redact(metadata.redact_user(user_id, purge=True))
         if runtime.log.lookup is not None:
@@ -64,7 +64,9 @@ async def _request_deletion(runtime: Runtime, channel_id: int, form: PurgeForm) 
     try:
         await dispatch(runtime, handler, SYSTEM, params, form)
     except ApiError as exc:
-        if exc.error.status >= 500:  # Otherwise, the channel is gone in the meantime.
+        if exc.error is UNKNOWN_GUILD:
+            await dispatch(runtime, delete_hidden_messages, SYSTEM, params, form)
+        elif exc.error.status >= 500:  # Otherwise, the channel is gone in the meantime.
             raise
 
 
@@ -104,6 +106,13 @@ async def delete_messages_of(scope: ChannelScope, body: PurgeForm) -> None:
 async def delete_guild_messages_of(scope: GuildScope, body: PurgeForm) -> None:
     """Delete the messages of users in a channel or thread of a guild, also in a deleted one."""
     await _delete_messages(scope, int(scope.params["place_id"]), body)
+
+
+@operation(name="delete_hidden_messages")
+async def delete_hidden_messages(scope: GuildLeaderScope, body: PurgeForm) -> None:
+    """Delete messages in a deleted guild, so that they don't come back with it."""
+    channel_id = int(scope.params["place_id"])
+    await delete_orphans(scope.runtime, scope.aggregate.id, channel_id, body.message_ids)
 
 
 @operation(name="delete_orphaned_messages", any_leader=True)

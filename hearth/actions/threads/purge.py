@@ -17,7 +17,7 @@ from hearth.actions.threads.update import (
     update_thread_notices,
 )
 from hearth.core.commits import Entity
-from hearth.core.errors import UNAUTHORIZED, ApiError
+from hearth.core.errors import UNAUTHORIZED, UNKNOWN_GUILD, ApiError
 from hearth.core.guilds.channels import Channel
 from hearth.core.ids import MAX_ID, first_id
 from hearth.core.messages.erasure.models import DELETED_NAME, RetainedTitle
@@ -55,6 +55,19 @@ async def sweep_threads(runtime: Runtime, guild_id: int, sweeps: Sequence[Thread
         if sweep.oldest <= started_id <= sweep.newest:
             params = {"guild_id": guild_id, "place_id": channel.id}
             await dispatch(runtime, sweep_thread, SYSTEM, params, sweep)
+
+
+async def purge_threads(runtime: Runtime, guild_id: int, user_ids: Sequence[int]) -> None:
+    """Remove all threads of some users. In a deleted guild, they only lose their titles."""
+    try:
+        await sweep_threads(runtime, guild_id, [*map(ThreadSweep, user_ids)])
+    except ApiError as exc:
+        if exc.error is not UNKNOWN_GUILD:
+            raise
+        ids = await runtime.metadata.threads_started_by(guild_id, user_ids)
+        await redact(runtime.metadata.redact_titles(ids))
+        threads = await runtime.metadata.threads(guild_id, ids, deleted=True)
+        await runtime.write([_with_title(thread.channel, DELETED_NAME) for thread in threads])
 
 
 @operation(name="sweep_thread", commits=True)

@@ -25,6 +25,7 @@ from hearth.core.guilds.channels import (
 )
 from hearth.core.guilds.members import Member
 from hearth.core.i18n.negotiation import get_translations
+from hearth.core.moderation.undo.models import ModeratorAction
 from hearth.core.operations import SYSTEM, operation
 from hearth.core.patch import FieldChange, diff_fields
 from hearth.core.permissions import P, resolve_permissions
@@ -38,6 +39,7 @@ from hearth.core.webhooks.models import webhooks_in_channel
 from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.maintenance import purge_channels
+from hearth.runtime.moderation.undo import record_action
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import AuditDraft, ChannelScope, GuildScope
 
@@ -219,14 +221,33 @@ def _find_abandoned(runtime: Runtime, aggregate: Aggregate) -> Channel | None:
 
 @operation(name="delete_abandoned_channel", commits=True)
 async def delete_abandoned_channel(scope: GuildScope) -> bool:
-    """Erase one abandoned temporary channel with its chat; return whether there was one."""
+    """Delete one abandoned temporary channel; return whether there was one."""
     if scope.caller.kind != "system":
         raise ApiError(UNAUTHORIZED)
     channel = _find_abandoned(scope.runtime, scope.aggregate)
     if channel is None:
         return False
     webhooks = webhooks_in_channel(scope.snapshot.webhooks.values(), channel.id)
+    if await _has_chat(scope, channel.id):
+        action = ModeratorAction(
+            id=scope.runtime.make_id(),
+            guild_id=scope.guild.id,
+            user_id=None,
+            action_type=AuditAction.CHANNEL_DELETE,
+            target_id=channel.id,
+        )
+        rows = await record_action(scope.runtime, action, [(channel, None)])
+        await scope.commit(hide=[channel, *webhooks], store_only=rows)
+        return True
     await scope.commit(delete=[*webhooks, channel])
     purge_channels(scope.runtime, [channel.id])
     start_settings_cleanup(scope.runtime, channel.id)
     return True
+
+
+async def _has_chat(scope: GuildScope, channel_id: int) -> bool:
+    """Return whether a channel has messages, or an undo or a repair can bring some back."""
+    runtime = scope.runtime
+    if await runtime.log.page(channel_id, 1) or runtime.log.gaps(channel_id):
+        return True
+    return await runtime.metadata.has_retained_replies(channel_id, owner_id=-1)

@@ -139,10 +139,40 @@ def export_guild(operator: AdminClient, name: str, file: Path) -> None:
 @yes_option
 @admin_command
 def delete_guild(operator: AdminClient, name: str, yes: bool) -> None:
-    """Delete a guild with its channels and messages, permanently."""
-    confirm(f"Delete {name} with all its channels and messages permanently?", yes)
+    """Delete a guild with its channels and messages. You can restore it for the undo period."""
+    confirm(f"Delete {name} with all its channels and messages?", yes)
     value = operator.call("delete_guild_as_operator", {"guild": name})
     operator.show(value, f"Deleted {name}.")
+
+
+@guild.command("deleted")
+@admin_command
+def list_deleted_guilds(operator: AdminClient) -> None:
+    """List the deleted guilds that you can still restore."""
+    value = operator.call("list_deleted_guilds")
+    lines = (f"{g['id']} {g['name']} kept until {g['expires_at']}" for g in value["guilds"])
+    operator.show_list(value, lines)
+
+
+@guild.command("restore")
+@click.argument("name", metavar="GUILD")
+@click.option("--owner", metavar="USER", help="Make this user the owner.")
+@admin_command
+def restore_guild(operator: AdminClient, name: str, owner: str | None) -> None:
+    """Restore a deleted guild with its members, messages and files."""
+    value = operator.call("restore_guild_as_operator", {"guild": name, "owner": owner})
+    operator.show(value, f"Restored {name}.")
+
+
+@guild.command("erase")
+@click.argument("name", metavar="GUILD")
+@yes_option
+@admin_command
+def erase_guild(operator: AdminClient, name: str, yes: bool) -> None:
+    """Erase a deleted guild now, so that nobody can restore it."""
+    confirm(f"Erase the deleted guild {name} permanently?", yes)
+    value = operator.call("erase_guild_as_operator", {"guild": name})
+    operator.show(value, f"Erased {name}.")
 
 
 @guild.command("erase-deleted")

@@ -11,6 +11,7 @@ from hearth.core.guilds.models import GUILD_SETTINGS, Guild
 from hearth.core.guilds.roles import RoleCreate
 from hearth.core.guilds.settings import requested_values
 from hearth.core.serialization import Bits, Form, Snowflake
+from hearth.core.users.auth.models import CurrentPassword
 from hearth.core.validation import FormProblem
 from hearth.core.wire_names import wire_name
 
@@ -71,6 +72,8 @@ class GuildPatch(Form, kw_only=True):
     banner: str | UnsetType | None = UNSET
     discovery_splash: str | UnsetType | None = UNSET
     home_header: str | UnsetType | None = UNSET
+    password: CurrentPassword | None = None
+    """A user's proof of identity, which a new `owner_id` needs. A Hearth extension."""
 
     def values(self) -> dict[str, Any]:
         """Return the requested fields of `Guild`, except for features and owner."""

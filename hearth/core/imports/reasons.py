@@ -9,7 +9,8 @@ DATA_UNCONFIRMED = "data_unconfirmed"
 
 REASONS: dict[str, str] = {
     # The job
-    "community_deleted": "The community was deleted here. Check the source again to start over.",
+    "community_deleted": "The community was deleted here. Restore it, or delete it permanently and"
+    " check the source again.",
     "owner_deleted": "The owner's account is disabled or gone. Start over with another owner.",
     "other_community": "The source now holds another community than at the check.",
     "disk_full": "The disk is full. Free some space, then resume the import.",

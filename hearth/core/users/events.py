@@ -188,6 +188,9 @@ class EventsLost(UserEvent):
 
     to: ClassVar[AudienceKind] = "user"
 
+    guild_id: int = 0
+    """The restored guild, if the sessions lack nothing else. They then get only that guild."""
+
 
 @wire_name("FriendPresence")
 class FriendPresence(UserEvent):

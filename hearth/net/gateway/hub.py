@@ -329,7 +329,9 @@ class Hub:
         if isinstance(event, VoiceServerUpdate):
             self.voice.send_to_session(event)
         elif event.to == "user":
-            if type(event) is EventsLost:
+            if type(event) is EventsLost and event.guild_id:
+                self._add_member(event.user, event.guild_id)
+            elif type(event) is EventsLost:
                 self.invalidate_user(event.user)
             else:
                 self.router.send_to_user(event, aggregate)
@@ -504,14 +506,17 @@ class Hub:
     def _add_new_members(self, commit: Commit) -> None:
         for entity in commit.save:
             if isinstance(entity, Member):
-                for pending in self.pending_sessions.for_user(entity.user_id):
-                    pending.joined_guilds.add(commit.aggregate_id)
-                    pending.is_stale = True
-                for session in self.by_user.get(entity.user_id, ()):
-                    self.add_to_guild_later(session, commit.aggregate_id)
+                self._add_member(entity.user_id, commit.aggregate_id)
             elif isinstance(entity, Integration):  # A stranded bot may have a new sponsor.
                 for session in self.by_user.get(entity.bot_id, ()):
                     self.add_to_guild_later(session, commit.aggregate_id)
+
+    def _add_member(self, user_id: int, guild_id: int) -> None:
+        for pending in self.pending_sessions.for_user(user_id):
+            pending.joined_guilds.add(guild_id)
+            pending.is_stale = True
+        for session in self.by_user.get(user_id, ()):
+            self.add_to_guild_later(session, guild_id)
 
     def add_to_guild_later(self, session: Session, guild_id: int) -> None:
         """Run `add_to_guild` in the background, if the guild is new and in the session's shard."""

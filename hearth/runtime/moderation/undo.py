@@ -9,6 +9,7 @@ from collections.abc import Sequence
 from msgspec.structs import replace
 
 from hearth.core.commits import Entity
+from hearth.core.community.scheduled_events.models import ScheduledEvent
 from hearth.core.guilds.audit_log import AuditEntry
 from hearth.core.guilds.bans import Ban
 from hearth.core.guilds.channels import Channel
@@ -16,15 +17,21 @@ from hearth.core.guilds.member_overwrites import revocations
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Guild, Snapshot
 from hearth.core.guilds.roles import Role
+from hearth.core.messages.expressions.emojis import Emoji
+from hearth.core.messages.expressions.stickers import Sticker
+from hearth.core.moderation.automod.models import AutomodRule
 from hearth.core.moderation.undo.effects import EffectCollector, EntityChange, UndoableEntity
 from hearth.core.moderation.undo.models import (
     DeletedChannel,
     Effect,
     MembersRemoved,
     ModeratorAction,
+    ObjectDeleted,
+    RestorableObject,
     RetainedBlob,
     RetainedMember,
 )
+from hearth.core.voice.soundboard import Sound
 from hearth.runtime.member_scans import find_role_holders
 from hearth.runtime.runtime import Runtime
 from hearth.util.batches import paced
@@ -44,6 +51,9 @@ async def record_commit(
     delete: Sequence[Entity],
 ) -> list[Entity]:
     """Return the rows that make a commit undoable. An action has the ID of its first entry."""
+    for deleted in delete[:1]:
+        if isinstance(deleted, RestorableObject) and entries[0].target_id == deleted.id:
+            return await _record_deletion(runtime, _action_from_entry(entries[0]), deleted)
     entries = [
         entry for entry in entries if entry.action_type in PER_USER_ACTIONS | PER_COMMIT_ACTIONS
     ]
@@ -76,6 +86,30 @@ async def record_commit(
             rows += await record_action(
                 runtime, _action_from_entry(entry), by_user.pop(entry.target_id or 0, ())
             )
+    return rows
+
+
+async def _record_deletion(
+    runtime: Runtime, action: ModeratorAction, deleted: RestorableObject
+) -> list[Entity]:
+    """Return the rows that bring an object back, with its file. What the operator deletes stays."""
+    if action.user_id is None:
+        return []
+    match deleted:
+        case Emoji():
+            effect, path = ObjectDeleted(emoji=deleted), f"emojis/{deleted.id}"
+        case Sticker():
+            effect, path = ObjectDeleted(sticker=deleted), f"stickers/{deleted.id}"
+        case Sound():
+            effect, path = ObjectDeleted(sound=deleted), deleted.path
+        case AutomodRule():
+            effect, path = ObjectDeleted(rule=deleted), None
+        case ScheduledEvent():
+            rsvps = tuple(await runtime.metadata.event_attendances(deleted.id))
+            effect, path = ObjectDeleted(event=deleted, attendances=rsvps), deleted.cover_path
+    rows: list[Entity] = [replace(action, effects=(effect,))]
+    if path and (file := await runtime.metadata.asset(path)):
+        rows.append(RetainedBlob(action_id=action.id, name=path, blob=file.blob, asset=file))
     return rows
 
 

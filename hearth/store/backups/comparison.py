@@ -48,6 +48,7 @@ COMPARED = (
     "bans",
     "departures",
     "deleted_guilds",
+    "owner_actions",
     "thread_members",
     "integrations",
     "webhooks",

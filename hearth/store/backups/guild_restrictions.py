@@ -39,6 +39,7 @@ def keep_guild_restrictions(data: Comparison) -> None:
     for guild_id, old_id, new_id in owners:
         about = {"guild_id": guild_id, "user_id": old_id}
         data.record("owner", about, {"owner_id": old_id}, {"owner_id": new_id})
+    _keep_transfers_final(data)
     _keep_departures(data)
     _narrow_roles(data)
     _reorder_roles(data)
@@ -85,6 +86,15 @@ def _replace_owners(data: Comparison) -> list[tuple[int, int, int]]:
             data.delete("bans", membership)
         transfers.append((old["id"], old["owner_id"], owner_id))
     return transfers
+
+
+def _keep_transfers_final(data: Comparison) -> None:
+    """Give no former owner a right to take a guild back that they have lost since."""
+    if data.has("owner_actions"):
+        data.sql.execute(
+            "DELETE FROM main.owner_actions"
+            " WHERE NOT is_deletion AND id NOT IN (SELECT id FROM later_owner_actions)"
+        )
 
 
 def _key(row: Row) -> _Key:

@@ -12,8 +12,12 @@ Row = TypeVar("Row", bound=Struct)
 
 
 def is_live_sql(guild_id: str) -> str:
-    """Return the condition that a guild isn't deleted and waiting to be erased."""
+    """Return the condition that a guild isn't deleted."""
     return f"coalesce({guild_id}, 0) NOT IN (SELECT guild_id FROM deleted_guilds)"  # noqa: S608
+
+
+IN_LIVE_GUILD = is_live_sql("guild_id")
+"""Matches the rows of a table whose `guild_id` isn't a deleted guild."""
 
 
 def in_partitions(aggregate_id: str, partitions: PartitionFilter) -> str:

@@ -68,6 +68,7 @@ from hearth.store.metadata.queries.operator import (
     STORED_SETTINGS,
 )
 from hearth.store.metadata.queries.outbox import OUTBOX, STREAM_POSITIONS
+from hearth.store.metadata.queries.ownership import OWNER_ACTIONS
 from hearth.store.metadata.queries.polls import OPEN_POLLS
 from hearth.store.metadata.queries.read_states import MENTIONS, READ_STATES
 from hearth.store.metadata.queries.receipts import RECEIPTS
@@ -150,6 +151,7 @@ TABLES: tuple[Table[Any], ...] = (
     REPORTS,
     APPEALS,
     *UNDO_TABLES,
+    OWNER_ACTIONS,
     *ERASURE_TABLES,
     RETENTION_RULES,
     *IMPORT_TABLES,

@@ -48,6 +48,7 @@ from hearth.store.metadata.queries.notifications import NotificationQueries
 from hearth.store.metadata.queries.oauth import OAuthQueries
 from hearth.store.metadata.queries.operator import OperatorQueries
 from hearth.store.metadata.queries.outbox import OutboxQueries
+from hearth.store.metadata.queries.ownership import OwnershipQueries
 from hearth.store.metadata.queries.polls import PollQueries
 from hearth.store.metadata.queries.read_states import (
     MONOTONIC_READ_STATES,
@@ -142,6 +143,7 @@ class SqlMetadataStore(
     OperatorQueries,
     OutboxQueries,
     ConsoleQueries,
+    OwnershipQueries,
     PollQueries,
     DmQueries,
     ReadStateQueries,

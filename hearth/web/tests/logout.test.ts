@@ -5,8 +5,10 @@ import { request, useToken } from "../src/api/client.ts";
 import { logOut, lost, resume } from "../src/actions/users/session.ts";
 import { removeSoon } from "../src/parts/messages/undo.ts";
 import { dropQuestion, question } from "../src/parts/shell/dialogs.ts";
+import { draftOf } from "../src/parts/shell/drafts.ts";
 import { askToLogOut } from "../src/parts/users/askToLogOut.ts";
-import { enqueue } from "../src/store/messages/outbox.ts";
+import { draft, enqueue } from "../src/store/messages/outbox.ts";
+import { setEditing } from "../src/store/messages/targets.ts";
 import { keep, read } from "../src/store/shell/kept.ts";
 import { began, myId, session } from "../src/store/users/session.ts";
 import { logIn, M1, message, TEXT } from "./support/session.ts";
@@ -98,6 +100,30 @@ test.each(["this", "another"])("an unsent message of %s tab needs a confirmation
   expect(session.phase).toBe("in");
   void question()?.run();
   expect([session.phase, question(), read("outbox.1.5", null)]).toEqual(["out", null, null]);
+});
+
+const DRAFTS: Record<string, () => unknown> = {
+  "a composer's text": () => draft(TEXT, "For tomorrow"),
+  "another tab's text": () => keep(`draft.1.${TEXT}`, "For tomorrow"),
+  "an attached file": () => keep("uploads.1.7", [{ key: "5" }]),
+  "a post's title": () => keep(`postTitle.1.${TEXT}`, "Minutes"),
+  "an open edit": () => setEditing(TEXT, M1),
+  "a form's text": () => draftOf("account.bio", () => "").set("Potter"),
+};
+
+test.each(Object.keys(DRAFTS))("%s needs a confirmation", (kind) => {
+  DRAFTS[kind]?.();
+  askToLogOut();
+  expect([session.phase, question()?.title]).toEqual(["in", "Log out and delete your drafts?"]);
+  void question()?.run();
+  expect(session.phase).toBe("out");
+});
+
+test("blank text and an open dialog are no drafts", () => {
+  draft(TEXT, " ");
+  draftOf("security.dialog", () => "").set("add");
+  askToLogOut();
+  expect(session.phase).toBe("out");
 });
 
 test("a logout first sends a deletion that could still be undone, and waits for it only briefly", async () => {

@@ -422,7 +422,9 @@ def _endings(probe: Probe) -> Iterator[Action]:
         await probe.admin("delete_user", {"user": name, "purge": True})
 
     async def delete_community() -> None:
-        await probe.write_during(probe.call("owner", "DELETE", f"/guilds/{probe.manifest.guild}"))
+        guild = {"guild": str(probe.manifest.guild)}
+        await probe.admin("delete_guild_as_operator", guild)
+        await probe.write_during(probe.admin("erase_guild_as_operator", guild))
 
     for name in ("regular", "busy"):
         yield Action(f"delete the account of {name}", partial(delete_account, name))

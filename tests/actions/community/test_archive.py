@@ -31,6 +31,7 @@ from tests.support.actions.commands import add_bots
 from tests.support.actions.forums import make_forum
 from tests.support.actions.imported_guild import EVE, ImportedGuild
 from tests.support.actions.interactions import InteractionEnv
+from tests.support.actions.ownership import delete_for_good
 from tests.support.actions.retention import DAY_S, run_for, set_rule
 from tests.support.actions.undo import list_undoable, send_message, set_mod_permissions, undo
 from tests.support.actions.webhooks import Hook
@@ -73,7 +74,7 @@ HIDE_POST = HIDE_CHANNEL | {
         "delete_message", ANN, channel_id=id, message_id=id
     ),
     "retention": lambda s, _: expire(s),
-    "guild deleted": lambda s, _: s.app.call("delete_guild", ANN, guild_id=GUILD),
+    "guild deleted": lambda s, _: delete_for_good(s.app.entry),
 }
 
 

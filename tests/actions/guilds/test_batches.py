@@ -32,6 +32,7 @@ from hearth.store.sql.sqlite import SqliteConnection
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, TEXT, all_rows
 from tests.support.actions.automod import BLOCK, HOLD, NAMES, rule
 from tests.support.actions.crashes import KillSwitch, restart, settle
+from tests.support.actions.ownership import delete_for_good
 from tests.support.actions.undo import (
     GUILD_PARAMS,
     WEEK_S,
@@ -310,8 +311,8 @@ async def test_a_batch_restores_images_and_threads(app):
         await app.call("add_thread_member", ANN, channel_id=int(thread["id"]), user_id=user_id)
     await change
     assert await crowd(app) == {None}
-    actions = await list_undoable(app, user_id=ANN)
-    await undo_latest(app, len(actions))
+    (action,) = await list_undoable(app, user_id=ANN)
+    await undo(app, action_ids=[action["id"]])
     assert (await app.snapshot()).threads[int(thread["id"])].members.keys() == {ANN, *CROWD}
     assert all([await app.leader.metadata.asset(path) for path in paths])
 
@@ -390,7 +391,7 @@ async def test_a_guild_can_be_deleted_between_batches(app, prepare):
     started = asyncio.Event()
     app.leader.receivers.append(lambda aggregate, before, applied: applied.events and started.set())
     await started.wait()
-    await app.call("delete_guild", ANN, **GUILD_PARAMS)
+    await delete_for_good(app.entry)
     with suppress(ApiError):  # The call may find the guild gone.
         await change
     await app.leader.tasks.wait("ban-sweep")
@@ -460,7 +461,7 @@ async def test_a_big_guild_is_erased_in_batches(app, lived_in, write_sizes, monk
     leader = app.leader_of(lived_in.guild)
     channel_ids = {*await leader.metadata.channel_ids(lived_in.guild)}
     write_sizes.clear()
-    deletion = app.call("delete_guild", lived_in.users["owner"], guild_id=lived_in.guild)
+    deletion = delete_for_good(app.entry, lived_in.guild)
     if finish == "in the background":
         await deletion
     else:

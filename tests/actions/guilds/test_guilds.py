@@ -27,6 +27,7 @@ from hearth.core.users.auth.models import DISABLED, SUSPENDED, Account
 from hearth.core.users.models import User
 from hearth.runtime.dispatch import dispatch_operation
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
+from tests.support.actions.ownership import proof
 
 STRANGER = 1004
 CHANGED = ["GUILD_UPDATE", "GUILD_AUDIT_LOG_ENTRY_CREATE"]
@@ -170,7 +171,7 @@ async def test_only_the_owner_can_transfer_a_guild(app: AppHarness) -> None:
     await app.expect_error(MISSING_PERMISSIONS, "update_guild", CAT, wish, guild_id=GUILD)
     await app.expect_error(MISSING_PERMISSIONS, "update_guild", BOB, {"name": "xx"}, guild_id=GUILD)
     await app.expect_error(UNKNOWN_MEMBER, "update_guild", ANN, {"owner_id": "5"}, guild_id=GUILD)
-    assert (await change(app, owner_id=str(CAT)))["owner_id"] == str(CAT)
+    assert (await change(app, owner_id=str(CAT), **await proof(app.leader)))["owner_id"] == str(CAT)
     assert app.take_events() == CHANGED
     await app.expect_error(MISSING_PERMISSIONS, "update_guild", ANN, {"name": "xx"}, guild_id=GUILD)
     await app.call("leave_guild", ANN, guild_id=GUILD)
@@ -207,9 +208,10 @@ async def test_deleting_a_guild_deletes_all_its_data(app: AppHarness, name: str)
     await mods(app, P.ADMINISTRATOR)
     await app.expect_error(MISSING_PERMISSIONS, name, CAT, guild_id=GUILD)
     # A call that waited for the lock no longer finds the guild.
+    body = await proof(app.leader)
     late = app.call("update_channel", ANN, {"name": "late"}, channel_id=TEXT)
     results = await asyncio.gather(
-        app.call(name, ANN, guild_id=GUILD), late, return_exceptions=True
+        app.call(name, ANN, body, guild_id=GUILD), late, return_exceptions=True
     )
     assert results[0] is None
     assert isinstance(results[1], ApiError)
@@ -217,6 +219,7 @@ async def test_deleting_a_guild_deletes_all_its_data(app: AppHarness, name: str)
     await app.expect_error(UNKNOWN_GUILD, "get_guild", ANN, guild_id=GUILD)
     await app.expect_error(UNKNOWN_CHANNEL, "get_channel", ANN, channel_id=TEXT)
     assert await app.call("list_my_guilds", ANN, query={}) == []
+    await app.call("erase_my_former_guild", ANN, body, guild_id=GUILD)
     for task_name in "follow-up", "purge-channels":
         await app.leader.tasks.wait(task_name)
     assert await app.log.channels() == []

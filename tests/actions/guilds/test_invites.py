@@ -31,6 +31,7 @@ from hearth.core.users.models import User
 from hearth.core.users.presence import PresencePut
 from hearth.runtime.dispatch import dispatch_operation
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
+from tests.support.actions.ownership import proof
 from tests.support.actions.presence import report_presence
 
 DAN, EVE = 1004, 1005
@@ -303,7 +304,9 @@ async def test_an_owner_is_never_a_temporary_member(app: AppHarness) -> None:
     created = await make(app, temporary=True)
     await app.call("accept_invite", DAN, code=created["code"])
     await presence(app, DAN, "a", "online")
-    await app.call("update_guild", ANN, {"owner_id": str(DAN)}, guild_id=GUILD)
+    await app.call(
+        "update_guild", ANN, {"owner_id": str(DAN)} | await proof(app.leader), guild_id=GUILD
+    )
     await presence(app, DAN, "a", None)
     assert DAN in (await app.snapshot()).members
 

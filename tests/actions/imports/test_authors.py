@@ -42,6 +42,7 @@ from tests.support.actions.imported_guild import (
     single_process,
 )
 from tests.support.actions.messages import result_ids
+from tests.support.actions.ownership import delete_for_good
 from tests.support.actions.undo import undo
 from tests.support.import_sources import read_all
 from tests.support.samples.slack_export import slack_message, write_export
@@ -230,7 +231,7 @@ async def test_an_erased_author_stays_out_after_an_undo_of_the_import(app: AppHa
     assert (await app.call("get_user", ANN, user_id=EVE.id))["username"] == "deleted_user"
     assert (await old.listed(query="ev"))["authors"] == []
 
-    await app.call("delete_guild", ANN, guild_id=GUILD)
+    await delete_for_good(app.entry)
     await app.leader.tasks.wait("follow-up")
     assert await directory.users([EVE.id, GUS.id]) == []
     again = await another(app, foreign_id=GUILD)

@@ -31,6 +31,7 @@ from tests.support.actions.console import run_admin
 from tests.support.actions.converter import eve, losses, read, run_import
 from tests.support.actions.fake_source import EVE, NEWS, OLD, ROLE, TALK, channel, old_id
 from tests.support.actions.import_runs import ImportEnv, move, single_process
+from tests.support.actions.ownership import delete_for_good
 from tests.support.samples.images import still
 
 assert move
@@ -189,7 +190,7 @@ async def test_an_export_carries_no_consent_to_publish(move: ImportEnv, tmp_path
     assert await state() == ([OLD], "Hi", True)
     move.app.clock.seconds += 3600
     path = (await run_admin(move.app, "export_guild", guild=str(OLD)))["path"]
-    await call("delete_guild", move.owner, guild_id=OLD)
+    await delete_for_good(move.app.entry, OLD)
     await move.rested()
     move.runtime.imports.open_source = open_export
     await move.whole(kind="hearth", path=path)
@@ -210,7 +211,7 @@ async def test_an_export_carries_feeds_but_no_secret_url(move: ImportEnv, tmp_pa
     path = (await run_admin(move.app, "export_guild", guild=str(OLD)))["path"]
     with ZipFile(path) as archive:
         assert b"hunter2" not in archive.read("guild.json")
-    await call("delete_guild", move.owner, guild_id=OLD)
+    await delete_for_good(move.app.entry, OLD)
     await move.rested()
     move.runtime.imports.open_source = open_export
     for _ in range(2):

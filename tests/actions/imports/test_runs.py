@@ -41,6 +41,7 @@ from tests.support.actions.fake_source import (
     old_id,
 )
 from tests.support.actions.import_runs import ImportEnv, losses, move, single_process
+from tests.support.actions.ownership import delete_for_good
 from tests.support.memory_log import MemoryLog
 
 __all__ = ["move"]
@@ -308,7 +309,7 @@ async def test_an_import_never_enters_another_community(move: ImportEnv) -> None
 @single_process
 async def test_deleting_the_community_stops_its_import(move: ImportEnv) -> None:
     await move.held_after(1)
-    await move.app.call("delete_guild", move.owner, guild_id=OLD)
+    await delete_for_good(move.app.entry, OLD)
     move.old.released.set()
     assert (await move.rested())["problem"]["reason"] == "community_deleted"
     assert "resume" not in (await move.shown())["steps"]
@@ -324,7 +325,7 @@ async def test_deleting_the_community_stops_its_import(move: ImportEnv) -> None:
 async def test_a_check_from_before_a_deletion_fails_at_its_start(move: ImportEnv) -> None:
     await move.whole()
     await move.check()
-    await move.app.call("delete_guild", move.owner, guild_id=OLD)
+    await delete_for_good(move.app.entry, OLD)
     stale = await move.step("start")
     assert (stale["state"], stale["problem"]["reason"]) == ("failed", "community_deleted")
     assert [run.token for run in await move.runtime.metadata.list_import_runs()] == [None, None]
@@ -354,7 +355,7 @@ async def test_the_console_reads_only_the_import_folder_and_checks_expire(move: 
 @single_process
 async def test_only_the_import_that_created_a_community_undoes_it(move: ImportEnv) -> None:
     stale = (await move.whole())["id"]
-    await move.app.call("delete_guild", move.owner, guild_id=OLD)
+    await delete_for_good(move.app.entry, OLD)
     early = (await move.check())["id"]
     await move.whole()
     assert (await move.whole())["steps"] == []

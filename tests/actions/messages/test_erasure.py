@@ -31,6 +31,7 @@ from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, TEXT, AppHar
 from tests.support.actions.automod import ALERT, NAMES, rule
 from tests.support.actions.erasure import IN_POSTS, MESSAGE, TITLES, WRITTEN, Scene, marks, remains
 from tests.support.actions.imported_guild import EVE, ImportedGuild
+from tests.support.actions.ownership import delete_for_good
 from tests.support.actions.undo import (
     GUILD_PARAMS,
     expire,
@@ -73,7 +74,7 @@ PATHS: dict[str, Path] = UNDOABLE | {
         ),
         {"news"},
     ),
-    "community": (lambda s: s.call("delete_guild", ANN, **GUILD_PARAMS), WRITTEN),
+    "community": (lambda s: delete_for_good(s.app.entry), WRITTEN),
     "purge": (lambda s: operate(s.app, "delete_user", "bob", purge=True), WRITTEN),
 }
 

@@ -40,7 +40,7 @@ DECIDED = {
         request_voice_state
         create_guild_scheduled_event_exception update_guild_scheduled_event_exception
         create_guild_export request_guild_members request_channel_statuses request_channel_info
-        subscribe_guilds preview_feed""",
+        subscribe_guilds preview_feed delete_guild delete_guild_by_post""",
 }
 
 

@@ -26,6 +26,7 @@ from hearth.server.jobs import CLEANUP_JOBS, EMAIL_JOBS, LOG_JOBS
 from hearth.store.metadata.schema import TABLES
 from tests.support.actions.accounts import operate
 from tests.support.actions.app import ANN, BOB, GUILD, HIDDEN, TEXT, AppHarness
+from tests.support.actions.ownership import delete_for_good
 from tests.support.actions.retention import DAY_S, post, run_for, set_rule, texts
 from tests.support.fakes.keyspace import FakeKeyspace
 
@@ -158,7 +159,7 @@ async def test_moved_data_purges_and_trims_nothing_until_it_is_confirmed(
         leader.stamps.keyspace = StoreGuard(FakeKeyspace(None), ledger)
         monkeypatch.setattr(leader.log, "trim", trim)
     await app.coordinator.metadata.set_cursors({DOUBT_CURSOR: Doubt.MOVED.value})
-    await app.call("delete_guild", ANN, guild_id=GUILD)
+    await delete_for_good(app.entry)
     for name in "channel-purges", "trim-journal", "trim-journal":
         await app.run_job(JOBS[name].run)
     with pytest.raises(ApiError):

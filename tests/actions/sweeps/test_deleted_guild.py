@@ -1,13 +1,9 @@
 """A deleted guild whose rows still exist is as gone as one that is erased."""
 
-from unittest.mock import AsyncMock
-
 import pytest
 
-from hearth.actions.guilds import guilds
 from hearth.core.errors import ApiError
 from hearth.core.operations import OPERATIONS
-from hearth.core.ports.errors import StorageFullError
 from hearth.runtime.maintenance import finish_purges
 from hearth.server.jobs import CLEANUP_JOBS, LOG_JOBS
 from tests.support.actions import exports
@@ -19,13 +15,6 @@ from tests.support.sweeps.tenant import CALLERS, Tenant
 pytestmark = pytest.mark.parametrize("app", [1], indirect=True)
 
 KINDS = {*RECIPES, *CALLERS, "name"}
-
-
-@pytest.fixture(autouse=True)
-def _erase_nothing(monkeypatch):
-    monkeypatch.setattr(
-        guilds, "erase_guild_batch", AsyncMock(side_effect=StorageFullError("killed"))
-    )
 
 
 def is_swept(request):
@@ -45,7 +34,7 @@ async def delete_after(app, request):
         for kind in "member_message", "report", "saved", "scheduled":
             await tenant.get(kind)
     await exports.made(app)
-    await tenant.call("delete_guild", by="owner")
+    await tenant.call("delete_guild", by="operator")
     return tenant
 
 
@@ -69,7 +58,8 @@ async def test_no_operation_finds_a_deleted_guild(app, tenant):
         pending = await send(home, request)
         if pending is True:  # The same change may not work twice.
             home = await delete_after(app, request)
-        assert await app.leader.metadata.deleted_guild_ids()
+        assert await app.leader.metadata.get_guild_row(await home.id("guild"))
+        await home.call("erase_guild_as_operator", {"guild": "{guild}"}, by="operator")
         await finish_purges(app.leader)
         erased = await send(home, request)
         if pending != erased:
@@ -82,9 +72,9 @@ async def test_no_operation_finds_a_deleted_guild(app, tenant):
 async def test_no_job_trips_over_a_deleted_guild(app, tenant):
     for kind in "poll", "thread", "event", "scheduled", "action", "attachment":
         await tenant.get(kind)
-    await tenant.call("delete_guild", by="owner")
-    app.clock.seconds += 400 * 86_400
+    await tenant.call("delete_guild", by="operator")
+    app.clock.seconds += 6 * 86_400
     for job in *LOG_JOBS, *CLEANUP_JOBS:
         if job.interval_s and job.run:
             await job.run(app.leader)
-    assert await app.leader.metadata.deleted_guild_ids()
+    assert await app.leader.metadata.list_owner_actions()

@@ -63,4 +63,6 @@ def test_no_plan_grows_with_the_data(
 
     faults = sweep.describe_faults(growing)
     assert not faults, "\n".join(faults)
-    assert sweep.SELECTION or "delete_guild" in growing, "the rows of cascades aren't counted"
+    assert sweep.SELECTION or "erase_guild_as_operator" in growing, (
+        "the rows of cascades aren't counted"
+    )

@@ -390,7 +390,7 @@ async def test_creating_rooms_has_a_rate_limit(app: AppHarness) -> None:
     assert await delete_abandoned_channels(app.leader) is None  # Deleted rooms need no polling.
 
 
-async def test_an_empty_room_is_erased_but_its_reports_stay(app: AppHarness) -> None:
+async def test_an_empty_room_closes_but_its_chat_can_come_back(app: AppHarness) -> None:
     await add_dan(app, bot=True)
     await mods(app, P.MODERATE_MEMBERS)
     _, room = await bobs_room(app)
@@ -407,14 +407,25 @@ async def test_an_empty_room_is_erased_but_its_reports_stay(app: AppHarness) -> 
     snapshot = await app.snapshot()
     assert not snapshot.voice_states
     assert not snapshot.webhooks
-    assert room not in await app.leader.log.channels()
     (report,) = await queue(app, CAT)
     assert (report["channel_name"], report["context"][0]["content"]) == ("Rude", "x")
     entries = (await app.call("list_guild_audit_log_entries", ANN, **WHERE))["audit_log_entries"]
     (entry,) = (each for each in entries if each["target_id"] == str(room))
     assert entry["changes"] == [{"key": "name", "old_value": "bob's room", "new_value": "Rude"}]
-    actions = await app.leader.metadata.list_undoable_actions(GUILD, 100, after=0)
-    assert room not in [action.target_id for action in actions]
+    page = await app.call("list_moderator_actions", ANN, query={"deleted": "true"}, **WHERE)
+    body = {"action_ids": [action["id"] for action in page["actions"]]}
+    await app.call("undo_moderator_actions", ANN, body, **WHERE)
+    assert await exists_after(app, 3600, room)
+    assert await exists_after(app, 3600, room)
+    assert [m["content"] for m in await app.call("list_messages", BOB, channel_id=room)] == ["x"]
+    assert len((await app.snapshot()).webhooks) == 1
+
+
+async def test_a_room_without_messages_leaves_nothing(app: AppHarness) -> None:
+    _, room = await bobs_room(app)
+    await send_voice_state(app, BOB, None)
+    assert not await exists_after(app, EMPTY_GRACE_S, room)
+    assert not await app.leader.metadata.existing_channels([room])
 
 
 async def test_a_room_waits_for_a_lost_connection(app: AppHarness) -> None:

@@ -6,6 +6,7 @@ from msgspec.structs import replace
 from hearth.core.guilds.bans import Ban
 from hearth.core.guilds.channels import Channel, Overwrite
 from hearth.core.guilds.members import Member
+from hearth.core.guilds.ownership import OwnerAction
 from hearth.core.guilds.roles import Role
 from hearth.core.messages.erasure.models import ErasedMessage, Erasure, MessageCopy, RetainedTitle
 from hearth.core.messages.files.assets import Asset
@@ -24,6 +25,7 @@ action = models.ModeratorAction(
     action_type=12,
     target_id=DELETED,
     reason="tidy",
+    group_id=949,
     effects=(
         models.ChannelDeleted(DELETED),
         models.RoleDeleted(Role(id=953, guild_id=GUILD, name="old", permissions=1 << 50)),
@@ -62,6 +64,9 @@ copy = MessageCopy(
 )
 erasure = Erasure(user_id=BOB, state=1)
 erased = ErasedMessage(channel_id=CHANNEL, id=958)
+transfer = OwnerAction(
+    id=959, guild_id=GUILD, user_id=BOB, at_ms=1_760_000_000_000, is_deletion=False
+)
 retention = RetentionRule(
     target_id=-CHANNEL,
     guild_id=GUILD,
@@ -87,6 +92,7 @@ UNDOS: list[Struct] = [
     retention,
     erasure,
     erased,
+    transfer,
 ]
 
 CHANGED_UNDOS: list[Struct] = [
@@ -100,6 +106,7 @@ CHANGED_UNDOS: list[Struct] = [
     replace(retention, wait_ms=0),
     replace(erasure, state=2),
     erased,
+    replace(transfer, user_id=None),
 ]
 
 
@@ -116,4 +123,5 @@ async def stored_undos(directory: SqlMetadataStore) -> list[Struct]:
         *await directory.retention_rules([-CHANNEL]),
         *await directory._few(ERASURES, ""),
         *await directory._few(ERASED_MESSAGES, ""),
+        *await directory.list_owner_actions(GUILD),
     ]

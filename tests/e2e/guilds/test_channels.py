@@ -89,7 +89,7 @@ async def test_channels_are_put_in_order(
     everyone = {"type": 0, "allow": "0", "deny": str(1 << 4)}
     owner = server.admin_call("create_user", {"username": "olga", "password": PASSWORD})["id"]
     server.join(int(guild), "olga")
-    await client.patch(f"/guilds/{guild}", {"owner_id": owner})
+    await client.patch(f"/guilds/{guild}", {"owner_id": owner, "password": PASSWORD})
     role = {"name": "Movers", "permissions": str(1 << 4)}
     made_role = (await clients("olga").post(f"/guilds/{guild}/roles", role)).body["id"]
     me = (await client.get("/users/@me")).body["id"]

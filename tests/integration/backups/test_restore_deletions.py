@@ -7,7 +7,7 @@ from typing import Any
 
 from tests.support.cli import hearth
 from tests.support.contract.leftovers import files_with
-from tests.support.harness import Server
+from tests.support.harness import PASSWORD, Server
 from tests.support.integration.guilds import GuildEnv
 
 
@@ -30,8 +30,8 @@ async def test_a_restore_repeats_deletions_and_purges(tmp_path: Path) -> None:
     assert (await owner.delete(f"{channels[0]}/{moderated['id']}")).status == 204
     assert (await bob.put(f"/users/@me/relationships/{cat.id}", {"type": 2})).status == 204
     assert (await cat.post("/auth/logout", {})).status == 204
-    await owner.patch(f"/guilds/{guild_env.guild}", {"owner_id": str(guild_env.bob.id)})
-    await owner.delete(f"/guilds/{alone}")
+    old.admin_call("transfer_guild", {"guild": str(guild_env.guild), "user": bob.name})
+    await owner.post(f"/guilds/{alone}/delete", {"password": PASSWORD})
     old.admin_call("delete_user", {"user": owner.name, "purge": True})
 
     def restore(name: str, data: Path, *more: str | Path) -> Any:

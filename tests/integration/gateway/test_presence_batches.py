@@ -10,6 +10,7 @@ import pytest
 from hearth.core.guilds.members import Member
 from hearth.net.gateway import audience, cohorts, ready, saved_sessions
 from hearth.net.gateway.focus import presences
+from tests.support.actions.ownership import proof
 from tests.support.harness import wait_until
 from tests.support.integration.gateway import (
     ALL_INTENTS,
@@ -201,7 +202,12 @@ async def test_a_page_catches_up_in_a_guild_that_became_small_while_it_was_hidde
     page = await Page.open(env)
     await page.set_hidden(True)
     await env.connect(f"token{CAT}")
-    await env.call("update_guild", ANN, {"owner_id": str(CAT)}, guild_id=GUILD_ID)
+    await env.call(
+        "update_guild",
+        ANN,
+        {"owner_id": str(CAT)} | await proof(env.runtime, ANN),
+        guild_id=GUILD_ID,
+    )
     await env.call("delete_guild_member", CAT, guild_id=GUILD_ID, user_id=ANN)
     await env.settle()
     await page.set_hidden(False)

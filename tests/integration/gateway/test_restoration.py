@@ -17,6 +17,7 @@ from hearth.net.gateway.member_lists.tracker import MemberListTracker, Subscript
 from hearth.net.gateway.presence.sessions import PresenceHandler
 from hearth.net.gateway.restoration import Restoration
 from hearth.net.workers.session_transfer import SessionTransfers, TransferBarrier
+from tests.support.actions.ownership import delete_for_good
 from tests.support.integration.gateway import (
     ALL_INTENTS,
     ANN,
@@ -165,7 +166,7 @@ async def open_channel(crowd: Crowd) -> None:
 ACTIONS: dict[str, Callable[[Crowd], Awaitable[object]]] = {
     "post": Crowd.post,
     "rename": lambda crowd: crowd.env.call("update_my_user", BOB, {"global_name": "Rob"}),
-    "delete": lambda crowd: crowd.env.call("delete_guild", ANN, guild_id=GUILD_ID),
+    "delete": lambda crowd: delete_for_good(crowd.env.runtime, GUILD_ID),
     "status": lambda crowd: crowd.say(BOB, 3, {"status": "dnd"}),
     "hide": lambda crowd: crowd.say(
         CAT, 37, {"subscriptions": {}, "focus": FOCUS | {"hidden": True}}

@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from hearth.core.permissions import P
-from tests.support.harness import AdminError
+from tests.support.harness import PASSWORD, AdminError
 from tests.support.integration.guilds import GuildEnv
 
 GUILDS, MODERATION, INVITES = 1 << 0, 1 << 2, 1 << 6
@@ -150,7 +150,9 @@ async def test_all_members_are_notified_of_a_deleted_guild(guild_env: GuildEnv) 
     for client in (guild_env.ann, guild_env.bob):
         await client.connect()
     assert (await guild_env.bob.delete(f"/guilds/{guild_env.guild}")).code == 50013
-    assert (await guild_env.ann.delete(f"/guilds/{guild_env.guild}")).status == 204
+    assert (await guild_env.ann.delete(f"/guilds/{guild_env.guild}")).code == 50035
+    body = {"password": PASSWORD}
+    assert (await guild_env.ann.call("DELETE", f"/guilds/{guild_env.guild}", body)).status == 204
     gone = {"id": str(guild_env.guild)}
     assert await bot.event("GUILD_DELETE") == gone
     for client in (guild_env.ann, guild_env.bob):
@@ -160,6 +162,17 @@ async def test_all_members_are_notified_of_a_deleted_guild(guild_env: GuildEnv) 
     # Their sessions continue.
     created = (await guild_env.bob.post("/guilds", {"name": "New"})).body
     assert (await guild_env.bob.event("GUILD_CREATE"))["id"] == created["id"]
+    await guild_env.ann.post(f"/users/@me/former-guilds/{guild_env.guild}/restore", body)
+    for client in (bot, guild_env.ann, guild_env.bob):
+        assert (await client.event("GUILD_CREATE"))["id"] == gone["id"]
+    await guild_env.say(guild_env.bob, "back")
+    assert (await guild_env.ann.event("MESSAGE_CREATE"))["content"] == "back"
+
+
+async def test_a_bot_deletes_its_guild_without_a_proof(guild_env: GuildEnv) -> None:
+    bot = guild_env.bot()
+    created = (await bot.post("/guilds", {"name": "New"})).body
+    assert (await bot.delete(f"/guilds/{created['id']}")).status == 204
 
 
 async def test_leaving_a_guild_sends_events(guild_env: GuildEnv) -> None:
@@ -173,7 +186,8 @@ async def test_leaving_a_guild_sends_events(guild_env: GuildEnv) -> None:
 async def test_changes_of_a_guild_are_announced(guild_env: GuildEnv) -> None:
     await guild_env.bob.connect()
     response = await guild_env.ann.patch(
-        f"/guilds/{guild_env.guild}", {"name": "Forest", "owner_id": guild_env.bob.id}
+        f"/guilds/{guild_env.guild}",
+        {"name": "Forest", "owner_id": guild_env.bob.id, "password": PASSWORD},
     )
     assert (response.body["name"], response.body["owner_id"]) == ("Forest", str(guild_env.bob.id))
     event = await guild_env.bob.event("GUILD_UPDATE")

@@ -47,7 +47,8 @@ async def test_a_kill_during_a_guilds_deletion_loses_no_conversation(tmp_path, w
         ban = f"{guild}/bans/{manifest.users['spammer']}"
         assert (await owner.put(ban, {"delete_message_seconds": 7 * 86_400})).status == 204
         assert (await busy.event("THREAD_DELETE"))["id"] == str(manifest.spam_post)
-        assert (await owner.delete(guild)).status == 204
+        for name in "delete_guild_as_operator", "erase_guild_as_operator":
+            server.admin_call(name, {"guild": str(manifest.guild)})
         assert (await busy.event("GUILD_DELETE"))["id"] == str(manifest.guild)
         assert (await busy.post(dm, {"content": "Still here"})).status == 200
         assert (await busy.event("MESSAGE_CREATE"))["content"] == "Still here"

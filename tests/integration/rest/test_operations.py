@@ -139,10 +139,13 @@ SOCKET: dict[str, dict[str, Any]] = {
     "confirm_sso_removals": {"guild": "Run"},
     "erase_deleted_as_operator": {"guild": "Run"},
     "delete_guild_as_operator": {"guild": "Run"},
+    "list_deleted_guilds": {},
+    "restore_guild_as_operator": {"guild": "Run"},
 }
 """Operations of the operator with their bodies, in order. Only the Unix socket has them."""
 
 REFUSING: dict[str, tuple[dict[str, Any], str]] = {
+    "erase_guild_as_operator": ({"guild": "Run"}, "no such guild"),
     "check_import": ({"kind": "dce"}, '"path"'),
     "show_import": ({"id": 1}, "Unknown Import"),
     "steer_import": ({"id": 1, "step": "pause"}, "Unknown Import"),
@@ -227,6 +230,11 @@ INTERNAL = {
     "erase_actions",
     "erase_action_batch",
     "erase_guild",
+    "start_erasing_guild",
+    "restore_guild",
+    "announce_guild",
+    "reinstate_owner",
+    "delete_hidden_messages",
     "refresh_members",
     "restore_members",
     "resume_queue_decision",

@@ -410,6 +410,7 @@ async def test_the_original_loses_nothing_to_a_copy_of_its_stopped_data(
     assert (await ann.patch(f"{place}/{staged}", {"content": "staged"})).status == 200
     await ann.close()
     server.admin_call("delete_guild_as_operator", {"guild": str(guild)})
+    server.admin_call("erase_guild_as_operator", {"guild": str(guild)})
     with pytest.raises(AdminError, match="confirm-data"):
         server.admin_call("delete_user", {"user": "ann", "purge": True})
     on_cassandra("admin", "--data", server.data, "compact")  # It waits for all purges.

@@ -285,7 +285,7 @@ async def test_data_exports_live_in_the_bucket(
     await ann.post(f"/guilds/{guild}/export", {"password": PASSWORD})
     assert b"manifest.json" in await exported(ann, server, guild)
     assert not [*(server.data / "exports").iterdir()]
-    await ann.delete(f"/guilds/{guild}")
+    await ann.post(f"/guilds/{guild}/delete", {"password": PASSWORD})
 
     # A lost export can be repeated at once, and a file without an export is deleted.
     await ann.close()

@@ -14,6 +14,7 @@ from hearth.net.workers import follower, session_transfer
 from hearth.runtime.aggregate import UNCONFIRMED
 from hearth.runtime.follow_ups import drain_outbox
 from hearth.runtime.runtime import IDLE_TTL_S
+from tests.support.actions.ownership import delete_for_good
 from tests.support.harness import wait_until
 from tests.support.integration.followers import (
     Follower,
@@ -111,7 +112,7 @@ async def test_no_read_uses_an_unconfirmed_replica(
     if lost == "kick":
         await group.gateway_env.call("delete_guild_member", ANN, guild_id=GUILD_ID, user_id=BOB)
     else:
-        await group.gateway_env.call("delete_guild", ANN, guild_id=GUILD_ID)
+        await delete_for_good(group.runtime, GUILD_ID)
     await busy_owner(group, worker)
     with pytest.raises(ApiError):
         await read(worker.runtime, "list_guild_roles", guild_id=GUILD_ID)
@@ -138,7 +139,7 @@ async def test_quiet_homes_are_compared_in_the_background(
     if lost == "name":
         await rename(group)
     elif lost == "deletion":
-        await group.gateway_env.call("delete_guild", ANN, guild_id=GUILD_ID)
+        await delete_for_good(group.runtime, GUILD_ID)
     await group.replace_leader()
     await worker.confirmed()
     assert worker.runtime.aggregates.get(GUILD_ID) is (copy if lost == "nothing" else None)

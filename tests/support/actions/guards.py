@@ -232,7 +232,7 @@ def fail(target: str, error: Exception) -> Step:
 KICK = Request("delete_guild_member", by="owner", user_id="{user}")
 HIDE_CHANNEL = deny(P.VIEW_CHANNEL)
 DELETE_CHANNEL = Request("delete_channel", by="owner")
-DELETE_GUILD = Request("delete_guild", by="owner")
+DELETE_GUILD = Request("delete_guild", by="operator")
 DELETE_BOT = Request("delete_application", application_id="{bot}")
 MAKE_ADMIN = change_roles(grant=P.ADMINISTRATOR)
 CLICK_BUTTON = Request("create_interaction", CLICK)

@@ -4,8 +4,8 @@ An entry has the first words of a case's label. Entries are separated by commas.
 """
 
 LINEAR = {
-    "It deletes the whole community.": """
-        delete_guild, delete_guild_by_post, delete_guild_as_operator
+    "It erases or loads the whole community.": """
+        erase_guild_as_operator, restore_guild_as_operator
     """,
     "It reads all data.": "check_storage, compact_storage, export_guild, measure_guild",
     "Without Cassandra's index, finding a user's messages takes a pass over the log.": """
@@ -50,7 +50,7 @@ LINEAR = {
 SCANNED_TABLES = {
     "It has a row for each piece of unfinished work.": """
         author_sweeps, ban_sweeps, cursors, deleted_channels, guild_exports, harvests, imports,
-        objections, open_polls, outbox
+        objections, open_polls, outbox, owner_actions
     """,
     "It has few rows.": """
         alerts, applications, links, origins, retention_rules, signing_keys, state
@@ -119,7 +119,7 @@ UNMEASURED = {
     """,
     "It is a step for one channel or community, in a situation that no case creates.": """
         cancel_retention_rules, delete_messages_of, delete_orphaned_messages, enable_expressions,
-        sweep_thread
+        sweep_thread, delete_hidden_messages
     """,
     "It handles one batch of a change to more members than any case has.": """
         restore_members, resume_queue_decision, resume_undo

@@ -18,6 +18,9 @@ NOT_SWEPT = {
     r"secure_my_account body.keep_method_id|remove_review_item body.id": (
         "It is looked up in the caller's own list, which `test_secure.py` tries."
     ),
+    r"(restore|erase)_my_former_guild path.guild_id": (
+        "It is looked up in the caller's own list, which `test_former_guilds.py` tries."
+    ),
     r"update_guild_vanity_url body.code": "It is a new name.",
     r"delete_favorite_gif path.key": "It is the hash of a URL in the caller's own list.",
     r"get_sticker_pack path.pack_id": "Packs are public.",

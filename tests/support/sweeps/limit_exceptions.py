@@ -4,6 +4,7 @@ A key is a regular expression for "MODULE FUNCTION CONSTANT".
 """
 
 UNTRIED = {
+    r"moderation.undo.revert_objects .*": "It repeats the limit of a creation for an undo.",
     r".* (MAX_ID|MAX_EVENT_TIME_MS|MAX_PRESERVED_POSITION)": "It is the range of a stored number.",
     r".* \w+_M?S": "It is a duration, not a count or size.",
     r"runtime.caches.* \w+|.* MAX_(CACHE\w+|CHANNEL_LOOKUPS|RESERVED_IDS|INTERNED_DECISIONS"

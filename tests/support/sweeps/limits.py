@@ -137,8 +137,10 @@ LIMITS = [
         JOIN,
         [R("update_raid_protection", {"active": True})],
     ),
-    twice("guilds.guilds save_new_guild MAX_GUILDS_PER_USER", R("create_my_guild")),
-    Limit("guilds.guilds save_new_guild MAX_GUILDS_PER_BOT", 2, R("create_my_guild", by="bot")),
+    twice("guilds.guilds require_room_for_guild MAX_GUILDS_PER_USER", R("create_my_guild")),
+    Limit(
+        "guilds.guilds require_room_for_guild MAX_GUILDS_PER_BOT", 2, R("create_my_guild", by="bot")
+    ),
     Limit(
         "guilds.members _validate_timeout MAX_TIMEOUT_MS",
         5000,

@@ -21,6 +21,7 @@ from tests.support.actions import exports
 from tests.support.actions.attachments import put_upload
 from tests.support.actions.imported_guild import ImportedGuild
 from tests.support.actions.oauth import create_application
+from tests.support.actions.ownership import proof
 from tests.support.harness import PASSWORD
 from tests.support.integration.role_matrix import IMAGE
 from tests.support.passkey_authenticator import Authenticator
@@ -114,6 +115,26 @@ async def guild(tenant: Tenant) -> int:
     ]
     await runtime.save(entities, aggregate_id=id)
     return id
+
+
+@recipe
+async def owner_password(tenant: Tenant) -> int:
+    owner = await tenant.id("owner")
+    await proof(tenant.app.leader, owner)
+    return owner
+
+
+@recipe
+async def deleted_guild(tenant: Tenant) -> int:
+    await tenant.call("delete_guild", by="operator")
+    return await tenant.id("guild")
+
+
+@recipe
+async def former_guild(tenant: Tenant) -> str:
+    created = await tenant.call("create_my_guild", NAMED)
+    await tenant.call("delete_guild", PROOF, guild_id=created["id"])
+    return created["id"]
 
 
 @recipe

@@ -225,7 +225,9 @@ OPTION = {
 }
 
 add("update_guild")
-add("update_guild", {"owner_id": "{member}"}, by="owner")
+add("update_guild", PROOF | {"owner_id": "{member}"}, by="owner", given="owner_password")
+add("delete_guild|delete_guild_by_post", PROOF, by="owner", given="owner_password")
+add("(restore|erase)_my_former_guild", PROOF, by="user", guild_id="{former_guild}")
 add("bulk_update_guild_roles", [{"id": "{role}", "position": 1}])
 add("move_guild_role", {"target_id": "{role}"})
 add("update_guild_member")

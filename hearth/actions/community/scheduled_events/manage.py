@@ -207,7 +207,7 @@ async def delete_guild_scheduled_event(scope: GuildScope) -> None:
 
 def event_rows(event: ScheduledEvent) -> list[Entity]:
     """Return the rows to delete for an event: the event and its cover."""
-    return [event, Asset(path=_cover_path(event), hash=None, blob=b"", type="")]
+    return [event, Asset(path=event.cover_path, hash=None, blob=b"", type="")]
 
 
 async def _screen_event(
@@ -356,16 +356,12 @@ async def _sync_stage(
     return replace(after, stage_id=int((await open_stage(channel_scope, form)).id))
 
 
-def _cover_path(event: ScheduledEvent) -> str:
-    return f"guild-events/{event.id}"
-
-
 async def _prepare_cover(
     scope: GuildScope, event: ScheduledEvent, body: EventCreate | EventPatch
 ) -> ImageChange:
     if body.image is UNSET:
         return ImageChange(event.image, [], [])
-    path = _cover_path(event)
+    path = event.cover_path
     return await prepare_image_change(scope, "image", body.image, path, guild_id=event.guild_id)
 
 

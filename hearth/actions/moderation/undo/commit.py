@@ -19,6 +19,7 @@ from hearth.actions.moderation.undo.restore_members import (
 from hearth.actions.moderation.undo.step import UndoStep
 from hearth.actions.threads.update import set_thread_flag, thread_audit
 from hearth.core.commits import Entity
+from hearth.core.community.scheduled_events.models import ScheduledEvent
 from hearth.core.errors import ApiError
 from hearth.core.events.base import Event
 from hearth.core.guilds.audit_log import AuditAction
@@ -40,6 +41,8 @@ from hearth.core.guilds.events import (
 from hearth.core.guilds.members import Hold, Member
 from hearth.core.guilds.roles import Role
 from hearth.core.ids import MAX_ID
+from hearth.core.messages.files.assets import Asset
+from hearth.core.moderation.automod.models import AutomodRule, Trigger
 from hearth.core.moderation.retention.models import RetentionRule
 from hearth.core.moderation.undo.effects import EntityChange
 from hearth.core.moderation.undo.models import DeletedChannel, MembersRemoved, ModeratorAction
@@ -95,6 +98,7 @@ class UndoCommit(Struct):
             target_id=action.target_id,
             reason=scope.reason,
             undoes=action.id,
+            group_id=scope.action_group(),
         )
         self.beside += await record_action(scope.runtime, inverse, pairs)
         restored = {new.user_id for old, new in pairs if old is None and isinstance(new, Member)}
@@ -130,6 +134,7 @@ class UndoCommit(Struct):
         await self._add_members()
         await self._add_channels()
         await self._revoke_archive_invites()
+        self._add_objects()
         threads = self._add_threads()
         for _, guild in draft.guild.accepted_changes():
             self.save += filter(None, [guild])
@@ -182,6 +187,29 @@ class UndoCommit(Struct):
         if rules:
             self.beside += rules
             self.events.append(GuildUpdate())
+
+    def _add_objects(self) -> None:
+        """Add restored objects with their files, and the RSVPs of those who are still members."""
+        members = self.scope.snapshot.members
+        for entity, rows, event, audit in self.draft.objects.all():
+            self.save.append(entity)
+            self.beside += [
+                row for row in rows if isinstance(row, Asset) or self._is_member(row.user_id)
+            ]
+            self.events += filter(None, [event])
+            changes = [FieldChange("name", None, entity.name)]
+            channel_id = entity.channel_id if isinstance(entity, ScheduledEvent) else None
+            channel = self.draft.channel(channel_id or 0)
+            self.audit.append(
+                _mark_restored(AuditDraft(audit, entity.id, changes, channel=channel))
+            )
+            if isinstance(entity, AutomodRule) and entity.trigger_type == Trigger.MEMBER_PROFILE:
+                self.rechecked = [*members]
+
+    def _is_member(self, user_id: int) -> bool:
+        """Return whether a user is a member right after this commit."""
+        is_later = user_id in self.deferred and user_id not in self.scope.snapshot.members
+        return self.draft.members.get(user_id) is not None and not is_later
 
     def _add_roles(self) -> None:
         for old, new in self.draft.roles.accepted_changes():

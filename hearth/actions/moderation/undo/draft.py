@@ -2,14 +2,18 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import chain
-from typing import Any, Generic, TypeVar
+from typing import Any, Generic, NamedTuple, TypeVar
 
+from hearth.core.community.scheduled_events.models import Attendance
+from hearth.core.events.base import Event
+from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.bans import Ban
 from hearth.core.guilds.channels import Channel, ChannelType
 from hearth.core.guilds.members import Member
 from hearth.core.messages.files.assets import Asset
 from hearth.core.moderation.retention.models import RetentionRule
 from hearth.core.moderation.undo.effects import EntityChange
+from hearth.core.moderation.undo.models import RestorableObject
 from hearth.core.permissions import P
 from hearth.core.threads.models import Thread
 from hearth.runtime.member_scans import find_role_holders
@@ -57,6 +61,15 @@ class Overlay(Generic[K, T]):
         return self.accepted[key] if key in self.accepted else self.stored.get(key)
 
 
+class RestoredObject(NamedTuple):
+    """An object that comes back, the rows that belong to it, and how to announce it."""
+
+    entity: RestorableObject
+    rows: Sequence[Asset | Attendance]
+    event: Event | None
+    audit: AuditAction
+
+
 class UndoDraft:
     """Pending changes to a guild. Each step reverts one action, and is accepted or discarded."""
 
@@ -82,6 +95,7 @@ class UndoDraft:
         """The retention rules that steps have loaded, by target."""
         self.rules = Overlay(self.stored_rules)
         self.images = Overlay[str, Asset]({})
+        self.objects = Overlay[int, RestoredObject]({})
         self.message_counts: Mapping[int, Mapping[int, int]] = {}
         """Retained message counts, by action and channel."""
         self._overlays: tuple[Overlay[int, Any], ...] = (
@@ -133,7 +147,7 @@ class UndoDraft:
 
     def end_step(self, *, accept: bool) -> None:
         """Accept or drop the changes of this step."""
-        for overlay in (*self._overlays, self.deleted, self.images):
+        for overlay in (*self._overlays, self.deleted, self.images, self.objects):
             if accept:
                 overlay.accepted.update(overlay.step)  # pyright: ignore[reportCallIssue, reportArgumentType]
             overlay.step.clear()

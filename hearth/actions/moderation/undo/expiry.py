@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from msgspec import Struct
 from msgspec.structs import replace
 
+from hearth.actions.community.former_guilds import expire_owner_actions, require_settled_ownership
 from hearth.actions.messages.settings_cleanup import start_settings_cleanup
 from hearth.actions.messages.undo import restore_messages, undo_lock
 from hearth.actions.threads.purge import restore_threads
@@ -54,9 +55,11 @@ async def load_undo_period_s(runtime: Runtime) -> int:
 
 
 async def erase_expired(runtime: Runtime) -> None:
-    """Erase all expired actions with their channels, messages and files."""
+    """Erase all expired actions with their guilds, channels, messages and files."""
     keep_s = await load_undo_period_s(runtime)
-    before = first_id(runtime.expiry_clock.now_ms() - keep_s * 1000)
+    before_ms = runtime.expiry_clock.now_ms() - keep_s * 1000
+    await expire_owner_actions(runtime, before_ms)
+    before = first_id(before_ms)
     while actions := await runtime.metadata.list_expired_actions(
         before, BATCH_SIZE, runtime.jobs.partitions
     ):
@@ -143,6 +146,8 @@ async def erase_moderator_action(scope: GuildScope, action_id: int) -> None:
     actions = await scope.runtime.metadata.get_moderator_actions(scope.guild.id, [action_id])
     if not actions or actions[0].undone:
         raise ApiError(UNKNOWN_ACTION)
+    if scope.member is not None:
+        await require_settled_ownership(scope.runtime, scope.guild.id)
     await _erase_early(scope, actions)
 
 

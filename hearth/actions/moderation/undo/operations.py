@@ -1,5 +1,6 @@
 """Lists moderator actions with their effects, and undoes them."""
 
+from collections import Counter
 from collections.abc import Sequence, Set
 from contextlib import suppress
 from functools import partial
@@ -10,6 +11,12 @@ from hearth.actions.messages.bulk_delete import run_shielded
 from hearth.actions.messages.undo import restore_messages
 from hearth.actions.moderation.scopes import resume_as_moderator
 from hearth.actions.moderation.undo.commit import UndoCommit
+from hearth.actions.moderation.undo.groups import (
+    group_ids_of,
+    merge_parts,
+    newest_first,
+    with_all_parts,
+)
 from hearth.actions.moderation.undo.manual import list_manual_changes
 from hearth.actions.moderation.undo.plan import create_draft, find_independent_removals, plan_steps
 from hearth.actions.moderation.undo.step import UndoStep
@@ -50,7 +57,8 @@ QUICK_UNDO_WINDOW_S = 300
 async def list_moderator_actions(scope: GuildScope, query: ActionsQuery) -> ActionsObject:
     """List the actions that can be undone, with a preview of each undo.
 
-    Viewing other users' actions requires VIEW_AUDIT_LOG.
+    Viewing other users' actions requires VIEW_AUDIT_LOG. A request that affected many users is one
+    action, except with `deleted`, which lists each user's messages separately.
     """
     runtime = scope.runtime
     if query.user_id != scope.caller.user_id:
@@ -63,14 +71,22 @@ async def list_moderator_actions(scope: GuildScope, query: ActionsQuery) -> Acti
         before=query.before,
         user_id=query.user_id,
         deleted=query.deleted,
+        one_per_group=not query.deleted,
     )
-    actions = page if query.deleted else await _without_corrections(scope, page, after)
+    actions = page
+    if not query.deleted:
+        actions = await with_all_parts(scope, page, after)
+        actions = await _without_corrections(scope, actions, after)
     draft = await create_draft(scope, actions)
     result = [
         _serialize_step(step) async for step, _ in plan_steps(scope, draft, actions) if step.effects
     ]
     if query.deleted:
         result = [item for item in result if any(map(_is_restorable, item.effects))]
+    else:
+        sizes = Counter(action.group_id for action in actions if action.group_id)
+        parts = [action for action in actions if sizes[action.group_id or 0] > 1]
+        result = merge_parts(result, group_ids_of(parts))
     user_ids = {
         int(item.user_id) for action in result for item in (action, *action.effects) if item.user_id
     }
@@ -107,6 +123,7 @@ async def undo_moderator_actions(scope: GuildScope, body: UndoForm) -> UndoneObj
         text = "Send either action_ids or user_id."
         raise invalid_form((("action_ids",), "BASE_TYPE_REQUIRED", text))
     manual: list[AuditEntry] = []
+    parts: list[ModeratorAction] = []
     if body.action_ids is None:
         if body.user_id != caller_id:
             scope.require(P.VIEW_AUDIT_LOG)
@@ -121,14 +138,20 @@ async def undo_moderator_actions(scope: GuildScope, body: UndoForm) -> UndoneObj
             action for action in actions if action.user_id != caller_id or action.undoes is None
         ]
     else:
+        oldest = retention_cutoff_id(scope)
+        parts = await metadata.list_grouped_actions(scope.guild.id, body.action_ids)
+        parts = [part for part in parts if part.id > oldest]
         actions = await metadata.get_moderator_actions(scope.guild.id, body.action_ids)
+        kept = {action.id for action in actions if action.id > oldest or action.is_group_removal}
+        actions = newest_first([*actions, *parts])
         if any(action.user_id != caller_id for action in actions):
             scope.require(P.VIEW_AUDIT_LOG)
-        oldest = retention_cutoff_id(scope)
-        kept = {action.id for action in actions if action.id > oldest or action.is_group_removal}
-        if kept != {*body.action_ids}:
+        if kept.union(part.group_id for part in parts) != {*body.action_ids}:
             raise ApiError(UNKNOWN_ACTION)
     response = await _undo(scope, actions, overwrite=body.overwrite)
+    group_ids = group_ids_of(parts)
+    response.undone = [*dict.fromkeys(group_ids.get(id, id) for id in response.undone)]
+    response.left = merge_parts(response.left, group_ids)
     for entry in manual:
         effect = UndoEffectObject(kind="audit_entry", outlook="manual", id=str(entry.id))
         response.left.append(_serialize_action(scope, entry, [effect]))
@@ -205,9 +228,15 @@ async def _undo(
             response.left.append(_serialize_step(step))
     if response.undone or deferred:
         scope.require_mfa(used | (P.KICK_MEMBERS if deferred else 0))
-        build_body = partial(PendingUndo, scope.caller.user_id, scope.reason, overwrite)
-        newest_first = sorted(deferred, reverse=True)
-        await commit.run(batch_steps("resume_undo", scope.guild.id, newest_first, build_body))
+        build_body = partial(
+            PendingUndo,
+            scope.caller.user_id,
+            scope.reason,
+            overwrite,
+            action_group_id=scope.action_group(),
+        )
+        later_ids = sorted(deferred, reverse=True)
+        await commit.run(batch_steps("resume_undo", scope.guild.id, later_ids, build_body))
     # After a full disk, previously undone actions may still have messages to restore.
     ids = [*map(int, response.undone), *(action.id for action in actions if action.undone)]
     with suppress(ApiError):  # The disk is full. `finish_restores` retries.
@@ -231,12 +260,14 @@ class PendingUndo(Struct):
     reason: str | None
     overwrite: bool
     action_ids: list[int]
+    action_group_id: int = 0
 
 
 @operation(name="resume_undo", commits=True)
 async def resume_undo(scope: GuildScope, body: PendingUndo) -> None:
     """Undo those of some actions that are still in effect, as far as the moderator still may."""
     resume_as_moderator(scope, body)
+    scope.action_group_id = body.action_group_id
     actions = await scope.runtime.metadata.get_moderator_actions(scope.guild.id, body.action_ids)
     await _undo(scope, actions, overwrite=body.overwrite)
 
@@ -262,7 +293,7 @@ async def _restore_later(scope: GuildScope, action_ids: Sequence[int]) -> None:
 
 def _is_restorable(effect: UndoEffectObject) -> bool:
     """Return whether an effect deleted something that is still kept."""
-    deleted = effect.kind in ("channel_deleted", "role_deleted", "messages")
+    deleted = effect.kind.endswith("_deleted") or effect.kind == "messages"
     return deleted and effect.outlook not in ("done", "gone")
 
 

@@ -7,6 +7,7 @@ from collections.abc import AsyncIterator, Mapping, Sequence
 from hearth.actions.moderation.undo import (
     revert_channels,
     revert_members,
+    revert_objects,
     revert_retention,
     revert_roles,
 )
@@ -23,6 +24,7 @@ from hearth.core.moderation.undo.models import (
     HoldersChanged,
     MembersRemoved,
     ModeratorAction,
+    ObjectDeleted,
     OverwriteChanged,
     RoleCreated,
     RoleDeleted,
@@ -82,8 +84,9 @@ async def plan_steps(
             step = UndoStep(scope, draft, action, later, overwrite=overwrite)
             await _revert_action(step)
             ready = any(effect.outlook == "ready" for effect in step.effects)
-            accept = not step.is_blocked and (ready or step.is_complete)
-            yield step, accept
+            if not step.is_hidden:
+                accept = not step.is_blocked and (ready or step.is_complete)
+                yield step, accept
             draft.end_step(accept=accept)
         if not accept:
             await later.record(action.user_id, action_conflict_keys(action))
@@ -123,7 +126,7 @@ async def _revert_action(step: UndoStep) -> None:
     if any(isinstance(effect, MembersRemoved) for effect in action.effects):
         retained = await metadata.list_retained_members(action.id)
         step.members = {item.user_id: item.member for item in retained if item.member}
-    if step.members or any(_affects_icon(effect) for effect in action.effects):
+    if step.members or any(_affects_image(effect) for effect in action.effects):
         images = await metadata.list_retained_blobs(action.id)
         step.images = {image.name: image.asset for image in images if image.asset}
     for effect in action.effects:
@@ -132,7 +135,9 @@ async def _revert_action(step: UndoStep) -> None:
         _report_messages(step, counts)
 
 
-def _affects_icon(effect: Effect) -> bool:
+def _affects_image(effect: Effect) -> bool:
+    if isinstance(effect, ObjectDeleted):
+        return True
     if isinstance(effect, RoleDeleted):
         return effect.role.icon is not None
     return isinstance(effect, FieldChanged) and effect.field == "icon"
@@ -158,6 +163,8 @@ async def _revert_effect(step: UndoStep, effect: Effect) -> None:
             revert_roles.restore_role(step, effect)
         case MembersRemoved():
             revert_members.restore_members(step, effect)
+        case ObjectDeleted():
+            revert_objects.restore_object(step, effect)
         case BanChanged():
             revert_members.revert_ban(step, effect)
 

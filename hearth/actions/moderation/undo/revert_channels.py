@@ -51,11 +51,15 @@ def restore_channel(step: UndoStep, effect: ChannelDeleted) -> None:
         return
     fits = len(draft.channels.all()) < MAX_GUILD_CHANNELS
     status = step.get_status(allowed=step.has_permission(P.MANAGE_CHANNELS, id), fits=fits)
-    if step.report("channel_deleted", status, id, **step.describe_channel(channel)):
+    fields = step.describe_channel(channel)
+    if channel.temporary and step.action.user_id is None:
+        fields["key"] = "closed"
+    if step.report("channel_deleted", status, id, **fields):
         if not _category_has_room(step, channel.parent_id):
             channel = replace(channel, parent_id=None)
         draft.deleted.put(id, None)
-        draft.channels.put(id, replace(channel, bridge=None))  # The owner must resume a bridge.
+        # The owner must resume a bridge, and an empty voice room would close again.
+        draft.channels.put(id, replace(channel, bridge=None, temporary=None))
 
 
 async def delete_created_channel(step: UndoStep, effect: ChannelCreated) -> None:

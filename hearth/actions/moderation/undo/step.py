@@ -61,6 +61,8 @@ class UndoStep:
         self.images: Mapping[str, Asset] = {}
         """The images that the action removed, by path."""
         self.effects: list[UndoEffectObject] = []
+        self.is_hidden = False
+        """Whether the action turned out to be one that the caller can't see."""
         self.used_permissions = 0
         """The permissions that this step has checked."""
 

@@ -37,6 +37,8 @@ _ALERTS: frozenset[SecurityEventType] = frozenset(
         "app_secret_reset",
         "app_changed",
         "app_url_added",
+        "guild_transferred",
+        "guild_deleted",
         "operator_action",
     }
 )

@@ -95,6 +95,11 @@ class ScheduledEvent(Struct, frozen=True, gc=False, kw_only=True):
         return -self.due_ms if self.due_ms < 0 else None
 
     @property
+    def cover_path(self) -> str:
+        """The cover's URL path under /cdn."""
+        return f"guild-events/{self.id}"
+
+    @property
     def is_open(self) -> bool:
         """Whether the event is scheduled or active."""
         return self.status in (SCHEDULED, ACTIVE)

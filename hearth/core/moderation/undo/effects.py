@@ -21,6 +21,7 @@ from hearth.core.moderation.undo.models import (
     FieldChanged,
     HoldersChanged,
     MembersRemoved,
+    ObjectDeleted,
     OverwriteChanged,
     RoleCreated,
     RoleDeleted,
@@ -178,6 +179,8 @@ def effect_subject_ids(effect: Effect) -> tuple[int, ...]:
             return (effect.ban.user_id,)
         case RoleDeleted():
             return (effect.role.id,)
+        case ObjectDeleted():
+            return (effect.object.id,)
         case _:
             return (effect.id,)
 

@@ -7,14 +7,22 @@ from typing import Any, Literal
 
 from msgspec import Struct
 
+from hearth.core.community.scheduled_events.models import Attendance, ScheduledEvent
 from hearth.core.guilds.bans import Ban
 from hearth.core.guilds.channels import Overwrite
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.roles import Role
+from hearth.core.messages.expressions.emojis import Emoji
+from hearth.core.messages.expressions.stickers import Sticker
 from hearth.core.messages.files.assets import Asset
+from hearth.core.moderation.automod.models import AutomodRule
+from hearth.core.voice.soundboard import Sound
 from hearth.core.wire_names import wire_name
 
 Subject = Literal["guild", "channel", "role", "member"]
+
+RestorableObject = Emoji | Sticker | Sound | AutomodRule | ScheduledEvent
+"""The stored types of which only a deletion can be undone."""
 
 GROUP_REMOVAL_REASON = "No single sign-on group grants this community."
 """Starts the reason of each kick by a provider's groups, and identifies it later."""
@@ -90,6 +98,25 @@ class BanChanged(Struct, frozen=True, tag="ban"):
     added: bool
 
 
+class ObjectDeleted(Struct, frozen=True, tag="object_deleted", omit_defaults=True):
+    """A deleted emoji, sticker, sound, AutoMod rule or event. Exactly one of them is set."""
+
+    emoji: Emoji | None = None
+    sticker: Sticker | None = None
+    sound: Sound | None = None
+    rule: AutomodRule | None = None
+    event: ScheduledEvent | None = None
+    attendances: tuple[Attendance, ...] = ()
+    """The RSVPs of the event."""
+
+    @property
+    def object(self) -> RestorableObject:
+        """The one that is set."""
+        found = self.emoji or self.sticker or self.sound or self.rule or self.event
+        assert found is not None
+        return found
+
+
 Effect = (
     FieldChanged
     | OverwriteChanged
@@ -100,6 +127,7 @@ Effect = (
     | RoleDeleted
     | MembersRemoved
     | BanChanged
+    | ObjectDeleted
 )
 
 
@@ -108,7 +136,8 @@ class ModeratorAction(Struct, frozen=True, kw_only=True):
     """One action in a guild with its effects. Deleted messages are rows of `RetainedMessage`.
 
     `action_type` and `target_id` are those of the audit log. `user_id` is None for the operator and
-    the server. `undoes` is the action that this one undid.
+    the server. `undoes` is the action that this one undid. The actions of one request, such as
+    the batches of a prune, share a `group_id`.
     """
 
     id: int
@@ -120,6 +149,7 @@ class ModeratorAction(Struct, frozen=True, kw_only=True):
     effects: tuple[Effect, ...] = ()
     undoes: int | None = None
     undone: bool = False
+    group_id: int | None = None
 
     @property
     def is_group_removal(self) -> bool:

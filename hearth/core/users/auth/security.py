@@ -43,6 +43,8 @@ SecurityEventType = Literal[
     "app_changed",
     "app_url_added",
     "bot_added",
+    "guild_transferred",
+    "guild_deleted",
     "operator_action",
 ]
 
@@ -61,6 +63,7 @@ ItemType = Literal[
     "webhook",
     "invite",
     "friend",
+    "ownership",
     "operator",
     "username",
     "application_url",
@@ -158,7 +161,7 @@ class ReviewItem(Struct, gc=False, kw_only=True):
     `place` names a community. Removing an `application` deletes it. Removing a `bot`, which is
     older, revokes its token and its secret. An `integration` is a bot added to a community,
     and a `role` one with moderator permissions that was given to a member. A `username` is the
-    one that a recovery has restored.
+    one that a recovery has restored. Removing an `ownership` takes back a transferred community.
     """
 
     type: ItemType

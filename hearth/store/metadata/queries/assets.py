@@ -3,11 +3,17 @@
 from collections.abc import Iterable
 
 from hearth.core.messages.files.assets import Asset
-from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.base import BaseQueries, is_live_sql
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import SqlConnection
 
 ASSETS = Table(Asset, "assets", ["path"])
+
+_GUILD_OF_ASSET = (
+    "coalesce(assets.guild_id, (SELECT guild_id FROM emojis WHERE id = assets.emoji_id),"
+    " (SELECT guild_id FROM stickers WHERE id = assets.sticker_id),"
+    " (SELECT guild_id FROM roles WHERE id = assets.role_id))"
+)
 
 BLOB_COLUMNS = (
     ("assets", "blob"),
@@ -36,8 +42,8 @@ class AssetQueries(BaseQueries):
     """Queries for assets and blob references."""
 
     async def asset(self, path: str) -> Asset | None:
-        """Return the image at a path."""
-        return await self._one(ASSETS, "path = ?", path)
+        """Return the image at a path, unless its guild is deleted."""
+        return await self._one(ASSETS, f"path = ? AND {is_live_sql(_GUILD_OF_ASSET)}", path)
 
     async def referenced_blobs(self, after: bytes, limit: int) -> list[bytes]:
         """Return up to `limit` blobs above `after` that stored data refers to, ascending."""

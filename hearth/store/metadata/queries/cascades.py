@@ -24,6 +24,11 @@ BATCHES_PER_SEARCH = 10
 _MARKER_TABLES = ("deleted_guilds", "deleted_channels")
 """These rows hide their parent, so they must last as long as it does."""
 
+_FINAL_DELETIONS = (
+    "deleted_guilds WHERE NOT EXISTS (SELECT 1 FROM owner_actions a"
+    " WHERE a.guild_id = deleted_guilds.guild_id AND a.is_deletion = 1)"
+)
+
 _ERASED_FIRST = {"members": -2, "channels": -1}
 """Users would notice leftover memberships, and deleted channels refer to moderators' actions."""
 
@@ -52,13 +57,13 @@ class CascadeQueries(BaseQueries):
     _cascades: Mapping[str, list[Cascade]] | None = None
 
     async def deleted_guild_ids(self) -> list[int]:
-        """Return the guilds that are deleted, but not erased yet."""
-        return await self._ids("guild_id", "FROM deleted_guilds ORDER BY guild_id")
+        """Return the guilds that are deleted for good, but not erased yet."""
+        return await self._ids("guild_id", f"FROM {_FINAL_DELETIONS} ORDER BY guild_id")
 
     async def erase_guild_batch(self, guild_id: int) -> list[int] | None:
-        """Erase some rows of a guild that is marked as deleted."""
+        """Erase some rows of a guild that is deleted for good."""
         # Each batch depends on the mark, because an import can reuse the guild's IDs afterward.
-        condition = "id IN (SELECT guild_id FROM deleted_guilds WHERE guild_id = ?)"
+        condition = f"id IN (SELECT guild_id FROM {_FINAL_DELETIONS} AND guild_id = ?)"
         return await self._erase_batch(lambda _: [_Rows("guilds", condition, [guild_id])])
 
     async def erase_action_batch(self, action_ids: Collection[int]) -> list[int] | None:

@@ -17,7 +17,7 @@ from hearth.core.imports.claims.models import (
     ImportOrigin,
     Objection,
 )
-from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.base import IN_LIVE_GUILD, BaseQueries
 from hearth.store.metadata.name_search import name_condition
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import SqlConnection, Value
@@ -168,8 +168,8 @@ class ClaimQueries(BaseQueries):
         return await self._few(CLAIM_SECRETS, "WHERE author_id = ? ORDER BY kind", author_id)
 
     async def list_author_sweeps(self) -> list[AuthorSweep]:
-        """Return the pending sweeps, oldest first."""
-        return await self._many(AUTHOR_SWEEPS, "ORDER BY id")
+        """Return the pending sweeps, oldest first. Those of a deleted guild wait for it."""
+        return await self._many(AUTHOR_SWEEPS, f"WHERE {IN_LIVE_GUILD} ORDER BY id")
 
     async def get_objections(self, marks: Iterable[str]) -> dict[str, int]:
         """Return the objection state for each ID hash that has one."""

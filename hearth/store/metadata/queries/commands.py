@@ -2,7 +2,7 @@
 
 from hearth.core.bots.commands.models import ApplicationCommand, CommandPermissions, CommandSet
 from hearth.core.users.models import Application
-from hearth.store.metadata.base import BaseQueries, is_live_sql
+from hearth.store.metadata.base import IN_LIVE_GUILD, BaseQueries, is_live_sql
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import Value
 
@@ -21,7 +21,7 @@ class CommandQueries(BaseQueries):
 
     async def get_command(self, command_id: int) -> ApplicationCommand | None:
         """Return a command of any application."""
-        return await self._one(COMMANDS, "id = ?", command_id)
+        return await self._one(COMMANDS, f"id = ? AND {IN_LIVE_GUILD}", command_id)
 
     async def list_commands(
         self, application_id: int, guild_id: int | None
@@ -30,7 +30,7 @@ class CommandQueries(BaseQueries):
         if guild_id is None:
             clause = "WHERE application_id = ? AND guild_id IS NULL ORDER BY id"
             return await self._many(COMMANDS, clause, application_id)
-        clause = "WHERE application_id = ? AND guild_id = ? ORDER BY id"
+        clause = f"WHERE application_id = ? AND guild_id = ? AND {IN_LIVE_GUILD} ORDER BY id"
         return await self._many(COMMANDS, clause, application_id, guild_id)
 
     async def get_command_set(self, application_id: int) -> CommandSet | None:

@@ -2,7 +2,7 @@
 
 from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.messages.expressions.emojis import Emoji, EmojiImage
-from hearth.store.metadata.base import BaseQueries, in_partitions
+from hearth.store.metadata.base import IN_LIVE_GUILD, BaseQueries, in_partitions
 from hearth.store.metadata.tables import Table
 
 EMOJIS = Table(Emoji, "emojis", ids=["id"])
@@ -14,7 +14,7 @@ class EmojiQueries(BaseQueries):
 
     async def emoji(self, emoji_id: int) -> Emoji | None:
         """Return an emoji of any guild."""
-        return await self._one(EMOJIS, "id = ?", emoji_id)
+        return await self._one(EMOJIS, f"id = ? AND {IN_LIVE_GUILD}", emoji_id)
 
     async def emoji_image(self, emoji_id: int) -> EmojiImage | None:
         """Return an emoji image that an earlier version stored in SQL."""

@@ -23,7 +23,7 @@ from hearth.core.messages.erasure.redaction import (
 from hearth.core.messages.models import Message
 from hearth.core.moderation.reports.models import Report
 from hearth.core.users.auth.models import DELETED
-from hearth.store.metadata.base import BaseQueries, Row
+from hearth.store.metadata.base import IN_LIVE_GUILD, BaseQueries, Row
 from hearth.store.metadata.queries.audit_log import AUDIT_LOG
 from hearth.store.metadata.queries.channels import CHANNELS, IS_THREAD, is_hidden_sql
 from hearth.store.metadata.queries.claims import AUTHORS
@@ -54,6 +54,8 @@ _STALE = (
     "source_channel_id IS NULL",
     "hidden = 0 AND source_channel_id IN (SELECT channel_id FROM deleted_channels UNION ALL"
     " SELECT id FROM channels WHERE parent_id IN (SELECT channel_id FROM deleted_channels))",
+    "hidden = 0 AND source_channel_id IN"
+    " (SELECT id FROM channels WHERE guild_id IN (SELECT guild_id FROM deleted_guilds))",
     f"hidden = 1 AND NOT {is_hidden_sql('copies.source_channel_id')}",
 )
 
@@ -163,6 +165,10 @@ class ErasureQueries(BaseQueries):
             connection.execute(
                 "UPDATE copies SET source_channel_id = NULL WHERE source_id = ?", [user_id]
             )
+            # A sanction may have paused these, and only a visible guild can tell.
+            for table, column in (("invites", "inviter_id"), ("webhooks", "user_id")):
+                hidden = f"{column} = ? AND NOT {IN_LIVE_GUILD}"
+                connection.execute(f"DELETE FROM {table} WHERE {hidden}", [user_id])  # noqa: S608
             if titles := KEPT_TITLES.many(connection, "WHERE user_id = ?", [user_id]):
                 redact_thread_titles(connection, [title.thread_id for title in titles])
                 KEPT_TITLES.delete(connection, titles)

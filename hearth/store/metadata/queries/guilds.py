@@ -41,12 +41,6 @@ from hearth.store.metadata.queries.welcome import ROLE_MENUS
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import Deferred, SqlConnection
 
-_ENTRY_TABLES = (
-    "invites", "vanity_addresses", "templates", "webhooks", "integrations", "commands", "emojis",
-    "stickers", "sounds", "guild_exports",
-)  # fmt: skip
-"""Tables whose rows can be reached without loading their guild. Limits keep them small."""
-
 _MARK_DELETED = (
     "INSERT INTO deleted_guilds (guild_id) SELECT id FROM guilds WHERE id = ?"
     " ON CONFLICT DO NOTHING"
@@ -56,13 +50,12 @@ _IS_LIVE = is_live_sql("guilds.id")
 
 
 class _GuildTable(Table[Guild]):
-    """Deleting a guild only hides it, until `erase_guild_batch` has erased its rows."""
+    """Deleting a guild only hides it, so each query that doesn't load it needs `is_live_sql`."""
 
     def delete(self, connection: SqlConnection, structs: Sequence[Struct]) -> None:
         for guild_id in (struct.id for struct in structs if isinstance(struct, Guild)):
             connection.execute(_MARK_DELETED, (guild_id,))
-            for table in _ENTRY_TABLES:
-                connection.execute(f"DELETE FROM {table} WHERE guild_id = ?", (guild_id,))  # noqa: S608
+            connection.execute("DELETE FROM guild_exports WHERE guild_id = ?", (guild_id,))
 
 
 GUILDS = _GuildTable(Guild, "guilds", ids=["id"])

@@ -3,7 +3,7 @@
 from hearth.core.oauth.integrations import Integration
 from hearth.core.oauth.models import AccessToken, Authorization, AuthorizationCode, SigningKey
 from hearth.core.users.models import Application
-from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.base import IN_LIVE_GUILD, BaseQueries
 from hearth.store.metadata.queries.applications import APPLICATIONS
 from hearth.store.metadata.tables import Table
 
@@ -68,7 +68,7 @@ class OAuthQueries(BaseQueries):
 
     async def list_integrations(self, application_id: int) -> list[Integration]:
         """Return the stored integrations of an application, by guild ID."""
-        clause = "WHERE application_id = ? ORDER BY guild_id"
+        clause = f"WHERE application_id = ? AND {IN_LIVE_GUILD} ORDER BY guild_id"
         return await self._few(INTEGRATIONS, clause, application_id)
 
     async def list_guild_applications(self, guild_id: int) -> list[Application]:

@@ -6,7 +6,7 @@ from hearth.core.backups.restrictions import KeptRestriction, NamedRestriction
 from hearth.core.operator.maintenance import StatisticsSample, StoredSettings
 from hearth.core.operator.models import Alert, OperatorLogEntry
 from hearth.core.operator.ports import AccountListRow, GuildListRow, OperatorListRow, ServerTotals
-from hearth.store.metadata.base import BaseQueries, is_live_sql
+from hearth.store.metadata.base import IN_LIVE_GUILD, BaseQueries, is_live_sql
 from hearth.store.metadata.queries.channels import IS_DELETED, is_hidden_sql
 from hearth.store.metadata.tables import Table
 
@@ -22,10 +22,11 @@ _TOTALS = ", ".join(
         "count(*) FROM users WHERE bot = 0 AND imported_in IS NULL",
         "count(*) FROM users WHERE bot = 1 AND imported_in IS NULL",
         f"count(*) FROM guilds WHERE {is_live_sql('id')}",
-        f"count(*) FROM channels WHERE type NOT BETWEEN 10 AND 12 AND NOT {IS_DELETED}",
-        "count(*) FROM members",
-        "count(*) FROM invites",
-        "count(*) FROM bans",
+        "count(*) FROM channels WHERE type NOT BETWEEN 10 AND 12"
+        f" AND NOT {IS_DELETED} AND {IN_LIVE_GUILD}",
+        f"count(*) FROM members WHERE {IN_LIVE_GUILD}",
+        f"count(*) FROM invites WHERE {IN_LIVE_GUILD}",
+        f"count(*) FROM bans WHERE {IN_LIVE_GUILD}",
         "count(*) FROM attachments",
         "coalesce(sum(size), 0) FROM attachments",
     )

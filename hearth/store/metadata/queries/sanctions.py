@@ -5,7 +5,7 @@ from collections.abc import Iterable
 from hearth.core.guilds.invites import Invite
 from hearth.core.guilds.members import Departure
 from hearth.core.users.auth.models import SUSPENDED
-from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.base import IN_LIVE_GUILD, BaseQueries
 from hearth.store.metadata.queries.invites import INVITES
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import SqlConnection
@@ -56,4 +56,5 @@ class SanctionQueries(BaseQueries):
 
     async def list_invites_by_user(self, user_id: int) -> list[Invite]:
         """Return the invites that a user created, in all guilds."""
-        return await self._many(INVITES, "WHERE inviter_id = ? ORDER BY code", user_id)
+        clause = f"WHERE inviter_id = ? AND {IN_LIVE_GUILD} ORDER BY code"
+        return await self._many(INVITES, clause, user_id)

@@ -72,6 +72,10 @@ class ScheduledEventQueries(BaseQueries):
         clause = "WHERE guild_id = ? AND user_id = ? ORDER BY event_id, occurrence_id"
         return await self._few(ATTENDANCES, clause, guild_id, user_id)
 
+    async def event_attendances(self, event_id: int) -> list[Attendance]:
+        """Return all RSVPs to an event and its occurrences."""
+        return await self._many(ATTENDANCES, "WHERE event_id = ?", event_id)
+
     async def occurrence_attendances(self, event_id: int) -> list[Attendance]:
         """Return the RSVPs to individual occurrences of a series."""
         return await self._many(ATTENDANCES, "WHERE event_id = ? AND occurrence_id > 0", event_id)

@@ -40,8 +40,12 @@ _AWAITS_GROUP = (
     " AND moderator_actions.reason LIKE ? AND NOT EXISTS"
     " (SELECT 1 FROM members m WHERE m.guild_id = k.guild_id AND m.user_id = k.user_id))"
 )
-_DELETIONS = "12, 32, 112"
-"""The audit log's types for the deletion of a channel, a role and a thread."""
+_HAS_NEWER_PART = (
+    "EXISTS (SELECT 1 FROM moderator_actions part WHERE part.group_id = moderator_actions.group_id"
+    " AND part.undone = 0 AND part.id > moderator_actions.id)"
+)
+_DELETIONS = "12, 32, 62, 92, 102, 112, 132, 142"
+"""The audit log's types for the deletion of a channel, a role, a thread or a `RestorableObject`."""
 
 
 class UndoQueries(BaseQueries):
@@ -60,6 +64,24 @@ class UndoQueries(BaseQueries):
 
         return await self._database.read(read)
 
+    async def list_grouped_actions(
+        self, guild_id: int, group_ids: Iterable[int]
+    ) -> list[ModeratorAction]:
+        """Return a guild's actions in these groups, newest first."""
+        id_list = list(group_ids)
+
+        def read(connection: SqlConnection) -> list[ModeratorAction]:
+            condition, parameter = connection.in_condition("group_id", id_list)
+            clause = f"WHERE +guild_id = ? AND {condition} ORDER BY id DESC"
+            return ACTIONS.many(connection, clause, (guild_id, parameter))
+
+        return await self._database.read(read) if id_list else []
+
+    async def is_group_undone(self, group_id: int) -> bool:
+        """Return whether any action of a group is undone."""
+        statement = "SELECT 1 FROM moderator_actions WHERE group_id = ? AND undone = 1 LIMIT 1"
+        return await self._value(statement, group_id) is not None
+
     async def list_undoable_actions(
         self,
         guild_id: int,
@@ -69,6 +91,7 @@ class UndoQueries(BaseQueries):
         before: int | None = None,
         user_id: int | None = None,
         deleted: bool = False,
+        one_per_group: bool = False,
     ) -> list[ModeratorAction]:
         """Return actions that are not undone, newest first; with `deleted`, deletions only."""
         where = "WHERE guild_id = ? AND id > ? AND id < ? AND undone = 0"
@@ -76,6 +99,8 @@ class UndoQueries(BaseQueries):
         if user_id is not None:
             where += " AND user_id = ?"
             parameters.append(user_id)
+        if one_per_group:
+            where += f" AND NOT {_HAS_NEWER_PART}"
         if deleted:
             where += f" AND (action_type IN ({_DELETIONS}) OR {_RETAINS_TEXT})"
         return await self._many(ACTIONS, f"{where} ORDER BY id DESC LIMIT ?", *parameters, limit)

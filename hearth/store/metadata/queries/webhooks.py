@@ -6,7 +6,7 @@ from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.messages.announcements import Crosspost
 from hearth.core.webhooks.feeds.models import Feed
 from hearth.core.webhooks.models import Webhook, WebhookUse
-from hearth.store.metadata.base import BaseQueries, in_partitions
+from hearth.store.metadata.base import IN_LIVE_GUILD, BaseQueries, in_partitions
 from hearth.store.metadata.queries.channels import is_hidden_sql
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import SqlConnection
@@ -40,7 +40,8 @@ class WebhookQueries(BaseQueries):
 
     async def list_webhooks_by_user(self, user_id: int) -> list[Webhook]:
         """Return the webhooks that a user has created, oldest first, even in deleted channels."""
-        return await self._few(WEBHOOKS, "WHERE user_id = ? ORDER BY id", user_id)
+        clause = f"WHERE user_id = ? AND {IN_LIVE_GUILD} ORDER BY id"
+        return await self._few(WEBHOOKS, clause, user_id)
 
     async def get_webhook_uses(self, guild_id: int) -> dict[int, int]:
         """Return the last use time for each of a guild's webhooks that has been used."""
@@ -50,7 +51,8 @@ class WebhookQueries(BaseQueries):
 
     async def list_followers(self, channel_id: int) -> list[Webhook]:
         """Return the webhooks that follow an announcement channel, oldest first."""
-        return await self._few(WEBHOOKS, "WHERE source_channel_id = ? ORDER BY id", channel_id)
+        clause = f"WHERE source_channel_id = ? AND {IN_LIVE_GUILD} ORDER BY id"
+        return await self._few(WEBHOOKS, clause, channel_id)
 
     async def get_feed(self, feed_id: int) -> Feed | None:
         """Return a feed, even that of a deleted channel."""

@@ -10,7 +10,7 @@ from hearth.core.community.models import (
 )
 from hearth.core.community.role_menus import RoleMenu
 from hearth.core.ids import MAX_ID
-from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.base import IN_LIVE_GUILD, BaseQueries
 from hearth.store.metadata.tables import Table
 
 WELCOMES = Table(WelcomeSettings, "welcomes", ["guild_id"])
@@ -82,7 +82,7 @@ class WelcomeQueries(BaseQueries):
 
         Saving a code twice is a `ConflictError`.
         """
-        return await self._one(VANITY_URLS, "code = ?", code)
+        return await self._one(VANITY_URLS, f"code = ? AND {IN_LIVE_GUILD}", code)
 
     async def invite_targets(self, code: str) -> InviteTargets | None:
         """Return the users of a targeted invite. They are deleted with the invite."""

@@ -152,6 +152,7 @@ POLICIES = {
         erasable=("description", "icon", "banner", "splash"),
     ),
     "deleted_guilds": Policy("records of deleted communities", "true", {}),
+    "owner_actions": Policy("undoable deletions and transfers of communities"),
     "channels": Policy(
         "channels, threads and DMs",
         f"'{PURGE_MARKER}' || b.id NOT IN (SELECT consumer FROM cursors)"

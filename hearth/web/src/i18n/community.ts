@@ -33,6 +33,7 @@ export const community = texts("community", {
     owner: "{name} owns this community. Only the owner can transfer it.",
     question: "Transfer {community} to {name}?",
     warning: "Only {name} can undo this.",
+    takeBack: "You can take it back for a limited time in Settings → Account.",
     action: "Transfer",
     disabled: "This member's account is disabled. Choose another member.",
   },

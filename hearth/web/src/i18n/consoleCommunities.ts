@@ -57,7 +57,7 @@ export const consoleCommunities = texts("consoleCommunities", {
     text: "Moderators will no longer be able to restore deleted channels, roles and messages. Backups keep them until they expire or you delete them.",
     done: "Purged.",
   },
-  delete: { action: "Delete community", title: "Delete {name}?", text: "All its channels, messages and files will be permanently deleted for everyone." },
+  delete: { action: "Delete community", title: "Delete {name}?", text: "All its channels, messages and files will be deleted for everyone. Only an operator can restore it, for a limited time." },
   members: {
     search: "Search by name",
     joined: "Joined",

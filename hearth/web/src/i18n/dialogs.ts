@@ -40,17 +40,17 @@ export const dialogs = texts("dialogs", {
     },
     community: {
       title: "Delete {name}?",
-      text: "All its channels and messages will be deleted for everyone. This can't be undone.",
+      text: "All its channels and messages will be deleted for everyone. You can restore it for a limited time in Settings → Account.",
       action: "Delete community",
     },
     emoji: {
       title: "Delete :{name}:?",
-      text: "Messages that use it will show its name instead. This can't be undone.",
+      text: "Messages that use it will show its name instead. You can restore it for a limited time in Community settings → Recovery.",
       action: "Delete emoji",
     },
     sticker: {
       title: "Delete the sticker {name}?",
-      text: "Messages that use it will show its name instead. This can't be undone.",
+      text: "Messages that use it will show its name instead. You can restore it for a limited time in Community settings → Recovery.",
       action: "Delete sticker",
     },
     message: {

@@ -55,7 +55,7 @@ export const events = texts("events", {
     },
     delete: {
       title: "Delete {name}?",
-      text: "The event and all its future dates will be deleted. This can't be undone.",
+      text: "The event and all its future dates will be deleted. You can restore it for a limited time in Community settings → Recovery.",
       action: "Delete event",
     },
   },

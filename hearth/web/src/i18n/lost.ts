@@ -3,7 +3,7 @@ import { texts } from "./index.ts";
 
 export const lost = texts("lost", {
   channel: { title: "{name} is no longer available", why: "The channel was deleted, or you lost access to it." },
-  room: { title: "{name} has closed", why: "A voice room is deleted with its chat after everyone has left." },
+  room: { title: "{name} has closed", why: "A voice room is deleted with its chat after everyone has left. A moderator can restore the chat for a limited time." },
   group: { title: "You're no longer in {name}", why: "You were removed from the group." },
   community: { title: "You're no longer in {name}", why: "You were removed, or the community was deleted." },
   removal: {

@@ -48,6 +48,7 @@ export const secureAccount = texts("secureAccount", {
     webhook: "Webhook",
     invite: "Invite",
     friend: "Friend",
+    ownership: "Community transferred to someone else",
     operator: "Appointed operator",
     authorization: "Authorized app",
     application_url: "Redirect or install URL",
@@ -60,6 +61,7 @@ export const secureAccount = texts("secureAccount", {
     application: "Removing it permanently deletes the application and its bot.",
     integration: "Removing it kicks the bot from the community.",
     application_url: "Removing it also ends the authorizations that it may have collected.",
+    ownership: "Removing the transfer makes you the owner again.",
     bot: "Removing it stops the bot until its token is reset.",
   },
 });

@@ -30,6 +30,8 @@ export const securityEvents = texts("securityEvents", {
     recovery_key_created: "Recovery key created",
     app_authorized: "App authorized",
     bot_added: "Bot added to a community",
+    guild_transferred: "Community transferred",
+    guild_deleted: "Community deleted",
     bot_token_reset: "Bot token reset",
     app_secret_reset: "Client secret reset",
     app_changed: "Application changed",

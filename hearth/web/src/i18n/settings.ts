@@ -9,6 +9,10 @@ export const settings = texts("settings", {
     title: "Log out and delete unsent messages?",
     text: "Some of your messages haven't been sent yet. Logging out deletes them from this device. A message that is already on its way may still arrive.",
   },
+  drafts: {
+    title: "Log out and delete your drafts?",
+    text: "You have text or files that you haven't sent or saved. Logging out deletes them from this device.",
+  },
   save: "Save",
   saved: "Saved.",
   cancel: "Cancel",

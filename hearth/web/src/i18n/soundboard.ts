@@ -30,6 +30,6 @@ export const soundboard = texts("soundboard", {
     tooLong: "This sound is longer than 5.2 seconds. Choose a shorter one.",
     invalid: "This isn't an MP3, Ogg or WAV file. Choose another one.",
     foreignEmoji: "Choose a standard emoji or one from this community.",
-    remove: { title: "Delete the sound {name}?", text: "It will be removed from the soundboard. This can't be undone.", action: "Delete sound" },
+    remove: { title: "Delete the sound {name}?", text: "It will be removed from the soundboard. You can restore it for a limited time in Community settings → Recovery.", action: "Delete sound" },
   },
 });

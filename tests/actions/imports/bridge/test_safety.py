@@ -22,6 +22,7 @@ from hearth.core.messages.log import PURGE_MARKER
 from tests.support.actions.app import BOB
 from tests.support.actions.fake_bridge import DOWN
 from tests.support.actions.fake_source import NEWS, OLD, TALK, THREAD
+from tests.support.actions.ownership import delete_for_good
 
 
 def find_await():
@@ -385,7 +386,7 @@ async def test_a_deletion_needs_a_resume_even_if_it_is_undone_at_once(it):
 
 async def test_a_deleted_guild_ends_a_step_and_keeps_its_copies(it):
     await it.send("stays")
-    it.discord.before("get_access", partial(it.call, "delete_guild"))
+    it.discord.before("get_access", partial(delete_for_good, it.app.entry, OLD))
     await it.fail(ImportSourceError("community_deleted"))
     assert it.discord.texts() == ["stays"]
 

@@ -8,6 +8,7 @@ from PIL.ImageOps import exif_transpose
 from hearth.core.errors import INVALID_FORM, MISSING_PERMISSIONS
 from hearth.core.permissions import P
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, MODS, AppHarness
+from tests.support.actions.ownership import delete_for_good
 from tests.support.samples.images import (
     SECRET,
     animation,
@@ -104,7 +105,7 @@ async def test_a_new_guild_and_a_new_role_have_their_icons(app: AppHarness) -> N
     assert await kept(app, f"role-icons/{role['id']}") == (role["icon"], still())
     await app.call("delete_guild_role", ANN, guild_id=GUILD, role_id=int(role["id"]))
     assert await kept(app, f"role-icons/{role['id']}") is None
-    await app.call("delete_guild", ANN, guild_id=int(created["id"]))
+    await delete_for_good(app.entry, int(created["id"]))
     await app.leader.tasks.wait("follow-up")
     assert await kept(app, f"icons/{created['id']}") is None
 

@@ -383,7 +383,9 @@ async def test_deleting_an_account_keeps_its_messages(app: AppHarness) -> None:
     store = app.leader.metadata
     own = await call_with_token(app, token, "create_my_guild", {"name": "Mine"})
     await expect_error(app, OWNS_GUILDS, token, "delete_my_account", {"password": PASSWORD})
-    await call_with_token(app, token, "delete_guild", guild_id=int(own["id"]))
+    await call_with_token(
+        app, token, "delete_guild", {"password": PASSWORD}, guild_id=int(own["id"])
+    )
     await expect_error(app, INVALID_FORM, token, "delete_my_account", {"password": "wrong"})
     app.take_events()
     await call_with_token(app, token, "delete_my_account", {"password": PASSWORD})

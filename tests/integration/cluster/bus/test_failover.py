@@ -29,6 +29,7 @@ from hearth.store.broker.memory import MemoryBroker
 from hearth.store.broker.valkey import ValkeyBroker
 from hearth.store.cache import connection
 from hearth.store.cache.url import parse_valkey_url
+from tests.support.actions.ownership import delete_for_good
 from tests.support.harness import WAIT_TIMEOUT_S, reserve_port, wait_until
 from tests.support.integration.bus import (
     ClusterLeader,
@@ -150,7 +151,7 @@ async def test_nothing_uses_an_unconfirmed_replica(
     elif use == "login":
         await unpublished("update_guild", ANN, {"name": "Other"}, guild_id=GUILD_ID)
     else:
-        await unpublished("delete_guild", ANN, guild_id=GUILD_ID)
+        await delete_for_good(cluster.env.runtime, GUILD_ID)
     await cluster.fail_over()
     assert replica.version == UNCONFIRMED
     if use == "login":

@@ -209,13 +209,17 @@ class Founder(Actor):
 
     async def prepare(self) -> None:
         for guild in await self.api.ok(self.who, "GET", "/users/@me/guilds"):
-            await self.api.ok(self.who, "DELETE", f"/guilds/{guild['id']}")
+            await self.api.ok(
+                self.who, "POST", f"/guilds/{guild['id']}/delete", {"password": PASSWORD}
+            )
 
     async def run(self, pace: Pace, rng: Random) -> None:
         while await pace.wait(rng, 3 * pace.max_pause_s):
             reply = await self.api.call(self.who, "POST", "/guilds", {"name": "New"})
             if reply.is_ok and await pace.wait(rng):
-                await self.api.call(self.who, "DELETE", f"/guilds/{reply.body['id']}")
+                await self.api.call(
+                    self.who, "POST", f"/guilds/{reply.body['id']}/delete", {"password": PASSWORD}
+                )
 
 
 @dataclass

@@ -45,9 +45,9 @@ export async function leaveGuild(guildId: Id): Promise<void> {
   await request("DELETE", `/users/@me/guilds/${guildId}`);
 }
 
-export async function deleteGuild(guildId: Id): Promise<void> {
+export async function deleteGuild(guildId: Id, password: string): Promise<void> {
   leaving(guildId);
-  await request("DELETE", `/guilds/${guildId}`);
+  await request("POST", `/guilds/${guildId}/delete`, { body: { password } });
 }
 
 // Invites

@@ -360,6 +360,10 @@ export type Forgot = { login: string };
 
 export type FormErrors = { _errors?: Array<{ code: string; message: string }> };
 
+export type FormerGuildObject = { id: string; name: string; reason: "deleted" | "transferred"; created_at: string; expires_at: string };
+
+export type FormerGuildsObject = { guilds: Array<FormerGuildObject> };
+
 export type FormerNameObject = { name: string; until: string };
 
 export type ForwardedObject = { type: number; content: string; timestamp: string; edited_timestamp: string | null; mentions: Array<UserObject>; mention_roles: Array<string>; embeds: Array<EmbedObject>; flags: number; attachments: Array<AttachmentObject>; components: unknown; sticker_items?: Array<StickerItemObject> };
@@ -460,7 +464,7 @@ export type GuildGreetingObject = { text: string; channel_id: string | null; sen
 
 export type GuildObject = { id: string; name: string; owner_id: string; icon: string | null; description: string | null; afk_channel_id: string | null; afk_timeout: number; system_channel_id: string | null; system_channel_flags: number; rules_channel_id: string | null; verification_level: number; default_message_notifications: number; explicit_content_filter: number; preferred_locale: string; mfa_level: number; nsfw_level: number; nsfw: boolean; roles: Array<RoleObject>; emojis: Array<EmojiObject>; stickers: Array<StickerObject>; features: Array<string>; public_updates_channel_id: string | null; safety_alerts_channel_id: string | null; premium_progress_bar_enabled: boolean; splash: string | null; discovery_splash: string | null; banner: string | null; home_header: string | null; application_id: null; region: string; widget_enabled: boolean; widget_channel_id: string | null; max_presences: null; max_members: number; max_video_channel_users: number; max_stage_video_channel_users: number; vanity_url_code: string | null; premium_tier: number; premium_subscription_count: number; incidents_data: IncidentsObject | null; approximate_member_count?: number; approximate_presence_count?: number };
 
-export type GuildPatch = { name?: string; description?: string | null; region?: string | null; verification_level?: 0 | 1 | 2 | 3 | 4 | null; default_message_notifications?: 0 | 1 | null; explicit_content_filter?: 0 | 1 | 2 | null; preferred_locale?: "ar" | "bg" | "cs" | "da" | "de" | "el" | "en-GB" | "en-US" | "es-419" | "es-ES" | "fi" | "fr" | "he" | "hi" | "hr" | "hu" | "id" | "it" | "ja" | "ko" | "lt" | "nl" | "no" | "pl" | "pt-BR" | "ro" | "ru" | "sv-SE" | "th" | "tr" | "uk" | "vi" | "zh-CN" | "zh-TW" | null; afk_timeout?: 60 | 300 | 900 | 1800 | 3600 | null; afk_channel_id?: string | number | null; system_channel_id?: string | number | null; system_channel_flags?: string | number | null; rules_channel_id?: string | number | null; public_updates_channel_id?: string | number | null; safety_alerts_channel_id?: string | number | null; premium_progress_bar_enabled?: boolean | null; features?: Array<string | null> | null; owner_id?: string | number; icon?: string | null; splash?: string | null; banner?: string | null; discovery_splash?: string | null; home_header?: string | null };
+export type GuildPatch = { name?: string; description?: string | null; region?: string | null; verification_level?: 0 | 1 | 2 | 3 | 4 | null; default_message_notifications?: 0 | 1 | null; explicit_content_filter?: 0 | 1 | 2 | null; preferred_locale?: "ar" | "bg" | "cs" | "da" | "de" | "el" | "en-GB" | "en-US" | "es-419" | "es-ES" | "fi" | "fr" | "he" | "hi" | "hr" | "hu" | "id" | "it" | "ja" | "ko" | "lt" | "nl" | "no" | "pl" | "pt-BR" | "ro" | "ru" | "sv-SE" | "th" | "tr" | "uk" | "vi" | "zh-CN" | "zh-TW" | null; afk_timeout?: 60 | 300 | 900 | 1800 | 3600 | null; afk_channel_id?: string | number | null; system_channel_id?: string | number | null; system_channel_flags?: string | number | null; rules_channel_id?: string | number | null; public_updates_channel_id?: string | number | null; safety_alerts_channel_id?: string | number | null; premium_progress_bar_enabled?: boolean | null; features?: Array<string | null> | null; owner_id?: string | number; icon?: string | null; splash?: string | null; banner?: string | null; discovery_splash?: string | null; home_header?: string | null; password?: string | null };
 
 export type GuildPreviewObject = { id: string; name: string; icon: string | null; description: string | null; splash: string | null; discovery_splash: string | null; features: Array<string>; approximate_member_count: number; approximate_presence_count: number; emojis: Array<EmojiObject>; stickers: Array<StickerObject>; home_header: string | null };
 
@@ -692,6 +696,8 @@ export type OverwritePut = { type?: 0 | 1 | null; allow?: string | number | null
 
 export type OverwriteRequest = { type?: 0 | 1 | null; allow?: string | number | null; deny?: string | number | null; id: string | number };
 
+export type OwnerProof = { password?: string | null };
+
 export type PackStickerObject = { id: string; name: string; tags: string; type: number; format_type: number; description: string | null; pack_id: string; sort_value: number };
 
 export type PartialMemberObject = { roles: Array<string>; joined_at: string; nick: string | null; avatar: string | null; communication_disabled_until: string | null; flags: number; deaf: boolean; mute: boolean; banner: string | null; premium_since: null; pending: boolean; holds?: number };
@@ -888,11 +894,11 @@ export type RetentionPreview = { messages: number; files: number; file_bytes: nu
 
 export type RetentionRuleObject = { message_days: number | null; file_days: number | null; audit_log_days: number | null; keep_pins: boolean; include_dms: boolean; exempt: boolean; level: "server" | "guild" | "channel"; starts_at: string | null };
 
-export type ReviewItem = { type: "passkey" | "identity" | "email" | "former_email" | "second_factor" | "recovery_key" | "authorization" | "application" | "bot" | "integration" | "role" | "webhook" | "invite" | "friend" | "operator" | "username" | "application_url"; id: string; name: string; place: string | null; created_at: string | null; recent: boolean; removable: boolean };
+export type ReviewItem = { type: "passkey" | "identity" | "email" | "former_email" | "second_factor" | "recovery_key" | "authorization" | "application" | "bot" | "integration" | "role" | "webhook" | "invite" | "friend" | "ownership" | "operator" | "username" | "application_url"; id: string; name: string; place: string | null; created_at: string | null; recent: boolean; removable: boolean };
 
 export type ReviewObject = { items: Array<ReviewItem> };
 
-export type ReviewRemoval = { type: "passkey" | "identity" | "email" | "former_email" | "second_factor" | "recovery_key" | "authorization" | "application" | "bot" | "integration" | "role" | "webhook" | "invite" | "friend" | "operator" | "username" | "application_url"; id: string; password: string };
+export type ReviewRemoval = { type: "passkey" | "identity" | "email" | "former_email" | "second_factor" | "recovery_key" | "authorization" | "application" | "bot" | "integration" | "role" | "webhook" | "invite" | "friend" | "ownership" | "operator" | "username" | "application_url"; id: string; password: string };
 
 export type RevokeForm = { client_id?: string; client_secret?: string; token?: string };
 

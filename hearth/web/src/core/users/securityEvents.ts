@@ -23,6 +23,8 @@ const CAUSES: [request: RegExp, types: string[]][] = [
   [/^POST \/applications\/\d+\/bot\/reset$/, ["bot_token_reset"]],
   [/^POST \/applications\/\d+\/reset$/, ["app_secret_reset"]],
   [/^PATCH \/applications\/\d+$/, ["app_changed"]],
+  [/^PATCH \/guilds\/\d+$/, ["guild_transferred"]],
+  [/^POST \/guilds\/\d+\/delete$/, ["guild_deleted"]],
   [/^POST \/console\/calls\/create_reset_link$/, ["operator_action"]],
 ];
 

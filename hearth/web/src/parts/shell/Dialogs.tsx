@@ -4,6 +4,7 @@ import { lazy } from "../../ui/loading/lazy.ts";
 import { channels } from "../../store/guilds/channels.ts";
 import { closeDialog, dialog } from "./dialogs.ts";
 import { AddGuild } from "../guilds/AddGuild.tsx";
+import { DeleteGuild } from "../guilds/DeleteGuild.tsx";
 import { InvitePeople } from "../guilds/InvitePeople.tsx";
 import { Notifications } from "../notifications/settings/Notifications.tsx";
 import { Mute } from "../notifications/Mute.tsx";
@@ -57,6 +58,7 @@ export default function Dialogs(): JSX.Element {
         <Match when={of("add")}>
           <AddGuild onClose={closeDialog} />
         </Match>
+        <Match when={of("deleteGuild")}>{(asked) => <DeleteGuild guildId={asked().guildId} />}</Match>
         <Match when={of("channel")}>
           {(asked) => <NewChannel {...asked()} onClose={closeDialog} />}
         </Match>

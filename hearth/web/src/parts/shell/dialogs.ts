@@ -40,6 +40,7 @@ export type Asked =
   | { kind: "follow"; channelId: Id }
   | { kind: "soundboard" }
   | { kind: "report"; guildId?: Id; userId: Id; message?: Message }
+  | { kind: "deleteGuild"; guildId: Id }
   | { kind: "keys" }
   | { kind: "welcome"; guildId: Id; step: "rules" | "roles" | "guide"; first?: boolean }
   | { kind: "requests"; guildId?: Id }

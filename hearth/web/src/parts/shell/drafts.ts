@@ -28,6 +28,12 @@ export function draftOf(key: string, saved: () => string): Draft {
   });
 }
 
+/** Keys that hold the state of a dialog, a choice or a forum's search, which nobody would miss. */
+const VIEW_STATE = /^(security|devices|export|formerGuild)\.|^account\.(disable|deletion)|\.(library|title|tags)$/;
+
+/** Return whether any form has unsaved text. */
+export const hasFormDrafts = (): boolean => Object.keys(drafts).some((key) => !VIEW_STATE.test(key));
+
 // The next person who logs in must not see them. A page starts logged out, until it has read its token.
 createRoot(() => {
   createEffect(() => {

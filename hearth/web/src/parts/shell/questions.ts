@@ -1,5 +1,5 @@
 // The questions before something is deleted or left. Each names the thing and what happens.
-import { deleteChannel, deleteGuild, deleteRole, leaveGuild } from "../../actions/guilds/guilds.ts";
+import { deleteChannel, deleteRole, leaveGuild } from "../../actions/guilds/guilds.ts";
 import { removeFromGroup } from "../../actions/users/social.ts";
 import { closeDm } from "../../actions/users/closeDm.ts";
 import { deleteSticker } from "../../actions/messages/stickers.ts";
@@ -10,7 +10,7 @@ import { channelName, channels, isVoice } from "../../store/guilds/channels.ts";
 import { nameIn } from "../../store/guilds/guilds.ts";
 import { myId } from "../../store/users/session.ts";
 import { goHome } from "./pages.ts";
-import { closeDialog, confirm, type Question } from "./dialogs.ts";
+import { closeDialog, confirm, openDialog, type Question } from "./dialogs.ts";
 
 const text = dialogs.confirm;
 
@@ -69,17 +69,15 @@ export function askToDeleteSticker(guildId: Id, { id, name }: Sticker): void {
   confirm({ title: text.sticker.title({ name }), text: text.sticker.text, action: text.sticker.action, run: () => deleteSticker(guildId, id) });
 }
 
-/** Members leave a community. Its owner deletes it instead, after typing its name. */
+/** Members leave a community. Its owner deletes it instead, with a proof of their identity. */
 export function askToLeaveGuild(guild: Guild): void {
-  const owner = guild.owner_id === myId();
-  const words = owner ? text.community : text.leave;
+  if (guild.owner_id === myId()) return openDialog({ kind: "deleteGuild", guildId: guild.id });
   confirm({
-    title: words.title({ name: guild.name }),
-    text: words.text,
-    action: words.action,
-    typed: owner ? guild.name : undefined,
+    title: text.leave.title({ name: guild.name }),
+    text: text.leave.text,
+    action: text.leave.action,
     async run() {
-      await (owner ? deleteGuild(guild.id) : leaveGuild(guild.id));
+      await leaveGuild(guild.id);
       goHome({ replace: true });
     },
   });

@@ -1,4 +1,4 @@
-// The question before a logout deletes unsent messages.
+// The question before a logout deletes unsent messages or drafts.
 import { hasStoredEdits } from "../../actions/messages/unfinished.ts";
 import { logOut } from "../../actions/users/session.ts";
 import { settings } from "../../i18n/settings.ts";
@@ -7,11 +7,12 @@ import { readAll } from "../../store/shell/kept.ts";
 import { myId } from "../../store/users/session.ts";
 import { finishDeletions, hasWaitingDeletions } from "../messages/undo.ts";
 import { confirm, dropQuestion } from "../shell/dialogs.ts";
+import { hasDrafts } from "./hasDrafts.ts";
 
 /** A silent server must not hold up a logout. */
 const MAX_DELETION_WAIT_MS = 1000;
 
-/** Log out, but first send the deletions that could still be undone, and ask if any tab has unsent messages or edits. */
+/** Log out, but first send the deletions that could still be undone, and ask if any tab has unsent messages, edits or drafts. */
 export function askToLogOut(): void {
   if (!hasWaitingDeletions()) return logOutOrAsk();
   const timeout = new Promise((done) => setTimeout(done, MAX_DELETION_WAIT_MS));
@@ -20,10 +21,12 @@ export function askToLogOut(): void {
 
 function logOutOrAsk(): void {
   const stored = Object.keys(readAll(`outbox.${myId()}.`));
-  if (!outbox.length && !stored.length && !hasStoredEdits()) return void logOut();
+  const hasUnsent = outbox.length > 0 || stored.length > 0 || hasStoredEdits();
+  if (!hasUnsent && !hasDrafts()) return void logOut();
+  const words = hasUnsent ? settings.unsent : settings.drafts;
   confirm({
-    title: settings.unsent.title,
-    text: settings.unsent.text,
+    title: words.title,
+    text: words.text,
     action: settings.logOut,
     run() {
       // The cleanup can outlast the next login.

@@ -192,6 +192,8 @@ export function draftOf(channelId: Id): string {
   return drafts[channelId] ?? "";
 }
 
+export const hasDraftText = (): boolean => Object.values(drafts).some((text) => text?.trim());
+
 /** Return all text of a channel that the server does not have: messages on their way, then the draft. */
 export function unsentIn(channelId: Id): string {
   return [...outgoingIn(channelId).map((one) => one.content), draftOf(channelId)].filter((text) => text.trim()).join("\n\n");

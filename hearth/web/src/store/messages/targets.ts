@@ -16,6 +16,7 @@ const [edits, setEdits] = createSignal<Record<Id, Id | null>>({});
 export const replyingTo = (channelId: Id): ReplyTarget | null => replies()[channelId]?.message ?? null;
 export const replyPings = (channelId: Id): boolean => replies()[channelId]?.ping ?? true;
 export const editing = (channelId: Id): Id | null => edits()[channelId] ?? null;
+export const isEditing = (): boolean => Object.values(edits()).some(Boolean);
 
 function showReply(channelId: Id, reply: Reply): void {
   if (reply && !users[reply.message.author.id]) learn(reply.message.author);

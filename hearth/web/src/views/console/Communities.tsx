@@ -8,6 +8,7 @@ import { Button } from "../../ui/Button.tsx";
 import { TextField } from "../../ui/Field.tsx";
 import { navigate } from "../../ui/router.ts";
 import { OneCommunity } from "./community/Community.tsx";
+import { DeletedCommunities } from "./DeletedCommunities.tsx";
 import { createList, FormDialog, Link, Page, Paged, Search } from "./pieces.tsx";
 import { type Community, count, Name, PersonField, When } from "./shared.tsx";
 import { createEntrySignal } from "../../ui/history/entries.ts";
@@ -41,6 +42,7 @@ function All(): JSX.Element {
           { title: text.channels, number: true, cell: (one) => count(one.channels) },
         ]}
       />
+      <DeletedCommunities />
       <Show when={creating()}>
         <NewCommunity onClose={() => setCreating(false)} />
       </Show>

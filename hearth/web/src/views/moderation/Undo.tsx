@@ -93,7 +93,7 @@ function Deleted(props: { guildId: Id; only?: Id }): JSX.Element {
               <UndoEffects action={action} guildId={props.guildId} id={`action-${action.id}`}>
                 <p class="soft small">
                   {words.by({
-                    name: action.user_id ? <PersonName guildId={props.guildId} id={action.user_id} /> : text.operator,
+                    name: action.user_id ? <PersonName guildId={props.guildId} id={action.user_id} /> : action.effects[0]?.key === "closed" ? text.automatic : text.operator,
                     when: stamp(createdMs(action.id), today()),
                     until: stampWithin(Date.parse(action.expires_at), today()),
                   })}

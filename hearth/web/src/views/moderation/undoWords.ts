@@ -23,7 +23,14 @@ export function sentenceOf(effect: Effect, guildId: Id): string {
   const role = name ?? text.goneRole;
   const people = user_id ? nameIn(guildId, user_id) : text.members({ count });
   switch (effect.kind) {
+    case "emoji_deleted":
+    case "sticker_deleted":
+    case "sound_deleted":
+    case "rule_deleted":
+    case "event_deleted":
+      return words[effect.kind]({ name: name ?? "" });
     case "channel_deleted":
+      if (key === "closed") return words.roomClosed({ channel: name ?? channel });
       return (type === CATEGORY ? words.categoryDeleted : isThread(type) ? words.threadDeleted : words.channelDeleted)({ channel });
     case "channel_created":
       return words.channelCreated({ channel });
@@ -68,6 +75,6 @@ export function valuesOf(effect: Effect, guildId: Id): Line[] {
     changes = ["allow", "deny"].map((key) => ({ key, old_value: was?.[key], new_value: is?.[key] }));
   } else if (effect.kind.endsWith("_retention")) {
     changes = [{ key, old_value: old_value ?? retention.forever, new_value: new_value ?? retention.forever }];
-  } else if (key === "position" || key === "icon") return [];
+  } else if (key === "position" || key === "icon" || key === "closed") return [];
   return linesOf({ action_type: 0, changes } as AuditEntry, guildId);
 }

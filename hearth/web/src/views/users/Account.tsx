@@ -20,6 +20,7 @@ import { DataExport, Deletion, DisableAccount } from "./OwnData.tsx";
 import styles from "../settings/Settings.module.css";
 import { OperatorResets, Passkeys, Providers, Recovery } from "./WaysIn.tsx";
 import Email from "./Email.tsx";
+import { FormerGuilds } from "./FormerGuilds.tsx";
 import Mfa from "./Mfa.tsx";
 import { SecureAccount } from "./security/SecureAccount.tsx";
 
@@ -79,6 +80,7 @@ export function Account(): JSX.Element {
       <Suspense>
         <Email />
       </Suspense>
+      <FormerGuilds />
       <DataExport />
       <DisableAccount />
       <Deletion />

@@ -5,6 +5,8 @@ import { addCodeWords } from "../../core/api/refusals.ts";
 import { longDate } from "../../core/time/time.ts";
 import { dialogs } from "../../i18n/dialogs.ts";
 import { ownData } from "../../i18n/ownData.ts";
+import { settings } from "../../i18n/settings.ts";
+import { hasDrafts } from "../../parts/users/hasDrafts.ts";
 import { draftOf } from "../../parts/shell/drafts.ts";
 import { ProofDialog } from "../../parts/users/Proof.tsx";
 import { guilds } from "../../store/guilds/guilds.ts";
@@ -80,7 +82,11 @@ export function DisableAccount(): JSX.Element {
         <Button onClick={() => open.set("open")}>{ownData.disable}</Button>
       </div>
       <Show when={open()}>
-        <ProofDialog bad title={ownData.disableQuestion} intro={ownData.disableIntro} action={ownData.disable} run={disableAccount} onClose={open.clear} />
+        <ProofDialog bad title={ownData.disableQuestion} intro={ownData.disableIntro} action={ownData.disable} run={disableAccount} onClose={open.clear}>
+          <Show when={hasDrafts()}>
+            <p>{settings.drafts.text}</p>
+          </Show>
+        </ProofDialog>
       </Show>
     </section>
   );

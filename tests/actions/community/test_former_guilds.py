@@ -1,0 +1,236 @@
+"""A deleted or transferred guild comes back whole for the undo period, and needs a proof to go."""
+
+import pytest
+
+from hearth.actions.guilds import guilds
+from hearth.actions.messages.consumers.journal import drain
+from hearth.actions.messages.copy_sync import sync_stale
+from hearth.actions.messages.files.assets import find_asset
+from hearth.actions.moderation.undo.expiry import erase_expired
+from hearth.actions.webhooks import crossposts
+from hearth.core.errors import (
+    INVALID_FORM,
+    MAX_GUILDS,
+    TRANSFER_REVERSIBLE,
+    UNKNOWN_GUILD,
+    ApiError,
+)
+from hearth.core.operations import OPERATOR, SYSTEM
+from hearth.core.users.events import EventsLost
+from hearth.runtime.maintenance import finish_purges
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, TEXT, AppHarness
+from tests.support.actions.ownership import proof
+from tests.support.integration.role_matrix import IMAGE
+
+ROOT, SERVER = 1, 2
+
+
+@pytest.fixture(autouse=True)
+def _callers(app: AppHarness) -> None:
+    app.principals |= {ROOT: OPERATOR, SERVER: SYSTEM}
+
+
+async def prove(app: AppHarness, name: str, who: int = ANN, **body: object):
+    return await app.call(name, who, body | await proof(app.leader, who), guild_id=GUILD)
+
+
+async def transfer(app: AppHarness, giver: int, taker: int) -> None:
+    await prove(app, "update_guild", giver, owner_id=str(taker))
+
+
+async def former(app: AppHarness, who: int = ANN) -> list[str]:
+    return [each["reason"] for each in (await app.call("list_my_former_guilds", who))["guilds"]]
+
+
+async def owner(app: AppHarness) -> int:
+    return int((await app.call("get_guild", ROOT, guild_id=GUILD))["owner_id"])
+
+
+async def texts(app: AppHarness, channel_id: int = TEXT) -> list[str]:
+    messages = await app.call("list_messages", ANN, channel_id=channel_id)
+    return [message["content"] for message in messages if message["content"]]
+
+
+async def refuse(app: AppHarness, error, name: str, who: int = ANN) -> None:
+    body = await proof(app.leader, who)
+    app.take_events()
+    await app.expect_error(error, name, who, body, guild_id=GUILD)
+
+
+async def pass_time(app: AppHarness, seconds: float) -> None:
+    app.clock.seconds += seconds
+    await app.run_job(erase_expired)
+    await finish_purges(app.leader)
+
+
+@pytest.mark.parametrize("name", ["delete_guild", "delete_guild_by_post", "update_guild"])
+@pytest.mark.parametrize("password", [None, "not the password"])
+async def test_a_token_alone_loses_no_guild(app: AppHarness, name: str, password) -> None:
+    await proof(app.leader)
+    body = {"owner_id": str(BOB), "password": password}
+    await app.expect_error(INVALID_FORM, name, ANN, body, guild_id=GUILD)
+
+
+@pytest.mark.parametrize("name", ["restore_my_former_guild", "erase_my_former_guild"])
+async def test_only_its_owner_with_a_proof_reaches_a_deleted_guild(app: AppHarness, name) -> None:
+    await prove(app, "delete_guild")
+    await refuse(app, UNKNOWN_GUILD, name, BOB)
+    await app.expect_error(INVALID_FORM, name, ANN, guild_id=GUILD)
+    await app.expect_error(UNKNOWN_GUILD, name, ANN, await proof(app.leader), guild_id=GUILD + 99)
+
+
+async def test_a_deleted_guild_comes_back_whole(app: AppHarness) -> None:
+    await app.call("create_message", BOB, {"content": "minutes"}, channel_id=TEXT)
+    invite = await app.call("create_channel_invite", ANN, channel_id=TEXT)
+    await app.call("create_webhook", ANN, {"name": "hook"}, channel_id=TEXT)
+    body = {"name": "wave", "image": IMAGE}
+    emoji = await app.call("create_guild_emoji", ANN, body, guild_id=GUILD)
+    image = f"emojis/{emoji['id']}.png"
+    reads = "get_guild", "list_guild_members", "list_guild_invites", "get_guild_webhooks"
+    before = [await app.call(name, ANN, guild_id=GUILD) for name in reads]
+    await prove(app, "delete_guild")
+    await pass_time(app, 60)
+    assert await find_asset(app.leader, image) is None
+    assert await app.leader.metadata.invite(invite["code"]) is None
+    assert await former(app) == ["deleted"]
+    app.take_events()
+    await prove(app, "restore_my_former_guild")
+    events = [event for commit in app.commits for event in commit.events]
+    told = {event.user for event in events if isinstance(event, EventsLost)}
+    assert told == {ANN, BOB, CAT}
+    assert [await app.call(name, ANN, guild_id=GUILD) for name in reads] == before
+    assert await find_asset(app.leader, image)
+    await pass_time(app, app.leader.settings.keep_deleted_s)
+    assert (await texts(app), await former(app)) == (["minutes"], [])
+
+
+async def test_a_deleted_guild_is_erased_after_the_undo_period(app: AppHarness) -> None:
+    await prove(app, "delete_guild")
+    await pass_time(app, app.leader.settings.keep_deleted_s - 10)
+    assert await former(app) == ["deleted"]
+    app.clock.seconds += 20
+    await refuse(app, UNKNOWN_GUILD, "restore_my_former_guild")
+    await pass_time(app, 0)
+    assert await app.leader.metadata.get_guild_row(GUILD) is None
+
+
+async def test_a_restore_cannot_pass_the_guild_limit(app: AppHarness, monkeypatch) -> None:
+    await prove(app, "delete_guild")
+    monkeypatch.setattr(guilds, "MAX_GUILDS_PER_USER", 0)
+    await refuse(app, MAX_GUILDS, "restore_my_former_guild")
+
+
+async def test_only_an_operator_undoes_an_operators_deletion(app: AppHarness) -> None:
+    await transfer(app, ANN, BOB)
+    await app.call("delete_guild_as_operator", ROOT, {"guild": "Den"})
+    for user_id in ANN, BOB:
+        await refuse(app, UNKNOWN_GUILD, "restore_my_former_guild", user_id)
+    assert [g["name"] for g in (await app.call("list_deleted_guilds", ROOT))["guilds"]] == ["Den"]
+    await app.call("restore_guild_as_operator", ROOT, {"guild": "Den"})
+    assert await owner(app) == BOB
+
+
+async def test_an_erased_account_stays_erased_in_a_restored_guild(app: AppHarness) -> None:
+    for user_id in BOB, CAT:
+        await app.call("create_message", user_id, {"content": str(user_id)}, channel_id=TEXT)
+    thread = await app.call("create_thread", BOB, {"name": "secret", "type": 11}, channel_id=TEXT)
+    invite = await app.call("create_channel_invite", BOB, channel_id=TEXT)
+    await prove(app, "delete_guild")
+    await app.call("delete_user", ROOT, {"user": str(BOB), "purge": True})
+    await prove(app, "restore_my_former_guild")
+    assert await texts(app) == [str(CAT)]
+    assert BOB not in (await app.snapshot()).members
+    assert (await app.call("get_channel", ANN, channel_id=int(thread["id"])))["name"] != "secret"
+    assert await app.leader.metadata.invite(invite["code"]) is None
+
+
+async def test_a_guild_whose_owner_is_gone_needs_a_new_one(app: AppHarness) -> None:
+    await prove(app, "delete_guild")
+    await app.call("delete_user", ROOT, {"user": str(ANN)})
+    app.take_events()
+    await app.expect_error(INVALID_FORM, "restore_guild_as_operator", ROOT, {"guild": "Den"})
+    await app.call("restore_guild_as_operator", ROOT, {"guild": str(GUILD), "owner": str(CAT)})
+    assert await owner(app) == CAT
+    assert await app.leader.metadata.check() == []
+
+
+async def test_forwards_follow_a_deleted_guild_and_their_own_sources(app: AppHarness) -> None:
+    other = await app.call("create_my_guild", ANN, {"name": "Other"})
+    outside = int(other["system_channel_id"])
+
+    async def forward(source_id: int, target_id: int) -> int:
+        sent = await app.call("create_message", ANN, {"content": "quote"}, channel_id=source_id)
+        reference = {"type": 1, "channel_id": str(source_id), "message_id": sent["id"]}
+        body = {"message_reference": reference}
+        await app.call("create_message", ANN, body, channel_id=target_id)
+        return int(sent["id"])
+
+    async def is_quoted(channel_id: int) -> bool:
+        messages = await app.call("list_messages", ANN, channel_id=channel_id)
+        return "quote" in str([message.get("message_snapshots") for message in messages])
+
+    async def sync() -> None:
+        for runtime in app.leaders:
+            await drain(runtime, crossposts.NAME, crossposts.derive)
+        await app.run_job(sync_stale)
+
+    await forward(TEXT, outside)
+    source_id = await forward(outside, HIDDEN)
+    await sync()
+    await prove(app, "delete_guild")
+    await app.call("delete_message", ANN, channel_id=outside, message_id=source_id)
+    await sync()
+    assert not await is_quoted(outside)
+    await prove(app, "restore_my_former_guild")
+    await sync()
+    assert (await is_quoted(outside), await is_quoted(HIDDEN)) == (True, False)
+
+
+async def test_a_transfer_is_in_the_history_and_the_review(app: AppHarness) -> None:
+    await transfer(app, ANN, BOB)
+    (event,) = await app.leader.metadata.security_changes(ANN, ["guild_transferred"], 0)
+    assert (event.detail, event.alert) == ("Den", True)
+    item = {"type": "ownership", "id": str(GUILD)}
+    review = await app.call("review_user", ROOT, {"user": str(ANN)})
+    assert any(item.items() <= each.items() for each in review["items"])
+    await app.call("remove_user_item", ROOT, item | {"user": str(ANN)})
+    assert (await owner(app), await former(app)) == (ANN, [])
+
+
+async def test_a_new_owner_cannot_keep_the_former_one_out(app: AppHarness) -> None:
+    await transfer(app, ANN, BOB)
+    await refuse(app, UNKNOWN_GUILD, "erase_my_former_guild")
+    await app.call("ban_user_from_guild", BOB, guild_id=GUILD, user_id=ANN)
+    await app.call("delete_channel", BOB, channel_id=TEXT)
+    action = (await app.call("list_moderator_actions", BOB, guild_id=GUILD))["actions"][0]
+    app.take_events()
+    params = {"guild_id": GUILD, "action_id": int(action["id"])}
+    await app.expect_error(TRANSFER_REVERSIBLE, "erase_moderator_action", BOB, **params)
+    await transfer(app, BOB, CAT)
+    await prove(app, "delete_guild", CAT)
+    await refuse(app, TRANSFER_REVERSIBLE, "erase_my_former_guild", CAT)
+    await prove(app, "restore_my_former_guild")
+    assert await owner(app) == ANN
+    assert await app.call("list_guild_bans", ANN, guild_id=GUILD) == []
+    assert [await former(app, user_id) for user_id in (ANN, BOB, CAT)] == [[], [], []]
+    with pytest.raises(ApiError):  # Bob's request passed its check before Ann's was done.
+        await app.call("reinstate_owner", SERVER, guild_id=GUILD, user_id=BOB)
+
+
+async def test_a_later_owner_leaves_the_earlier_claim(app: AppHarness) -> None:
+    await transfer(app, ANN, BOB)
+    await transfer(app, BOB, CAT)
+    await prove(app, "restore_my_former_guild", BOB)
+    assert (await owner(app), await former(app)) == (BOB, ["transferred"])
+
+
+@pytest.mark.parametrize("end", ["time", "return", "operator"])
+async def test_a_transfer_becomes_final(app: AppHarness, end: str) -> None:
+    await transfer(app, ANN, BOB)
+    if end == "time":
+        await pass_time(app, app.leader.settings.keep_deleted_s + 1)
+    elif end == "return":
+        await transfer(app, BOB, ANN)
+    else:
+        await app.call("transfer_guild", ROOT, {"guild": "Den", "user": str(CAT)})
+    assert await app.leader.metadata.list_owner_actions() == []
