@@ -128,6 +128,8 @@ CHOICES = (
     ),
     Choice("invite revocations", "join_requests", _MEMBER, "delete"),
     Choice("template revocations", "templates", _GUILD, "delete"),
+    # Otherwise, a former owner could revert a transfer that has been settled since.
+    Choice("settled transfers", "owner_actions", f"{_GUILD} AND NOT is_deletion", "delete"),
     Choice(
         "template contents", "templates", _GUILD, "update", "content channel_ids", optional=True
     ),

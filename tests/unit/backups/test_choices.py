@@ -79,6 +79,7 @@ KEPT = {
     ],
     "template contents": ["UPDATE templates SET channel_ids = '[]'"],
     "template revocations": ["DELETE FROM templates"],
+    "settled transfers": ["DELETE FROM owner_actions WHERE NOT is_deletion"],
     "claim code revocations": ["DELETE FROM claim_secrets"],
     "sanctions on Discord": [
         "UPDATE imported_authors SET banned = NOT banned",
@@ -305,8 +306,13 @@ def test_a_rollback_keeps_or_names_every_choice(
     lost = "".join(re.findall(r"could not be carried over: (.*?)\.", report))
     assert lost == ", ".join(find_unsupported(readonly_uri(tmp_path / "older")))
     unnamed = [label for label in KEPT if (label in kept) == (label in lost)]
-    # A version without the history has no use for it. The others' rows are revoked here.
-    assert {*unnamed} <= {"security history", "invite limits", "template contents"}
+    # Old versions have no use for the first two. The rows of the others are revoked here.
+    assert {*unnamed} <= {
+        "security history",
+        "settled transfers",
+        "invite limits",
+        "template contents",
+    }
 
 
 @pytest.mark.parametrize("is_rollback", [False, True])
