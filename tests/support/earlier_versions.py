@@ -27,6 +27,7 @@ from hearth.store.backups.carry_over import (
     readonly_uri,
     unpublish_channels,
 )
+from hearth.store.files.marker import write_marker
 from hearth.store.sql.migrate import load_migrations
 from tests.contract.dumps import DUMPS, read_dump
 from tests.support.harness import PASSWORD, Client, Server
@@ -100,6 +101,7 @@ def from_dump(data: Path, schema: str) -> Path:
     for file in FILES:
         blob_path(data, file).parent.mkdir(parents=True)
         blob_path(data, file).write_bytes(file)
+    write_marker(data / "blobs")  # The dump refers to files that don't exist.
     return data
 
 
