@@ -94,6 +94,7 @@ def _keep_transfers_final(data: Comparison) -> None:
         data.sql.execute(
             "DELETE FROM main.owner_actions"
             " WHERE NOT is_deletion AND id NOT IN (SELECT id FROM later_owner_actions)"
+            " AND guild_id IN (SELECT id FROM shared_guilds)"
         )
 
 

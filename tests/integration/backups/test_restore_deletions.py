@@ -13,7 +13,7 @@ from tests.support.integration.guilds import GuildEnv
 
 async def test_a_restore_repeats_deletions_and_purges(tmp_path: Path) -> None:
     old, backup = Server(tmp_path / "old").start(), tmp_path / "backup"
-    guild_env = GuildEnv(old)
+    guild_env = GuildEnv(old, PASSWORD)
     owner = guild_env.ann
     await owner.patch(f"/guilds/{guild_env.guild}/members/@me", {"nick": "regretted"})
     await guild_env.say(owner, "regretted")

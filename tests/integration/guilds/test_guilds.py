@@ -144,6 +144,7 @@ async def test_temporary_members_are_removed_when_they_disconnect(guild_env: Gui
     assert (await guild_env.ann.event("GUILD_MEMBER_REMOVE"))["user"]["id"] == str(cat.id)
 
 
+@pytest.mark.parametrize("password", [PASSWORD])
 async def test_all_members_are_notified_of_a_deleted_guild(guild_env: GuildEnv) -> None:
     bot = guild_env.bot()
     await bot.connect(intents=GUILDS)
@@ -152,7 +153,7 @@ async def test_all_members_are_notified_of_a_deleted_guild(guild_env: GuildEnv) 
     assert (await guild_env.bob.delete(f"/guilds/{guild_env.guild}")).code == 50013
     assert (await guild_env.ann.delete(f"/guilds/{guild_env.guild}")).code == 50035
     body = {"password": PASSWORD}
-    assert (await guild_env.ann.call("DELETE", f"/guilds/{guild_env.guild}", body)).status == 204
+    assert (await guild_env.ann.post(f"/guilds/{guild_env.guild}/delete", body)).status == 204
     gone = {"id": str(guild_env.guild)}
     assert await bot.event("GUILD_DELETE") == gone
     for client in (guild_env.ann, guild_env.bob):
@@ -183,6 +184,7 @@ async def test_leaving_a_guild_sends_events(guild_env: GuildEnv) -> None:
     assert (await guild_env.ann.event("GUILD_MEMBER_REMOVE"))["user"]["id"] == str(guild_env.bob.id)
 
 
+@pytest.mark.parametrize("password", [PASSWORD])
 async def test_changes_of_a_guild_are_announced(guild_env: GuildEnv) -> None:
     await guild_env.bob.connect()
     response = await guild_env.ann.patch(

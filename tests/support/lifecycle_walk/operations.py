@@ -188,7 +188,8 @@ async def interaction(tenant: LiveTenant) -> Any:
 
 RECIPES: dict[str, Any] = recipes.RECIPES | {
     "user": lambda tenant: account(tenant, PASSWORD),
-    "owner": account,
+    "owner": lambda tenant: account(tenant, PASSWORD),
+    "owner_password": lambda tenant: tenant.id("owner"),
     "outsider": account,
     **{each.__name__: each for each in (guild, member, application, bot, interaction)},
 }

@@ -133,7 +133,7 @@ async def deleted_guild(tenant: Tenant) -> int:
 @recipe
 async def former_guild(tenant: Tenant) -> str:
     created = await tenant.call("create_my_guild", NAMED)
-    await tenant.call("delete_guild", PROOF, guild_id=created["id"])
+    await tenant.call("delete_guild", PROOF, by="user", guild_id=created["id"])
     return created["id"]
 
 

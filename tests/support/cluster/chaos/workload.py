@@ -62,7 +62,7 @@ class Workload:
             await self._roles(small[1], ann.who),
             await self._friendship(ann.who, bob.who),
             self._renames(large, readers[2].who),
-            Founder(api, self._connect(self._user("founder")).who),
+            Founder(api, self._connect(self._user("founder", password=PASSWORD)).who),
             Logout(api, self._user("guest", small[1], password=PASSWORD), history),
             SignUp(api, owner, small[2].id, small[2].general),
         )
