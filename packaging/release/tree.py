@@ -59,7 +59,7 @@ _BYTECODE_ONLY = (
     *("urllib3", "webauthn", "OpenSSL", "acsylla", "aioice", "attr", "dateutil", "joserfc", "lmdb"),
     *("multidict", "nacl", "obstore", "pluggy", "regex", "segno", "tabulate", "tinytag", "yarl"),
     *("async_upnp_client", "defusedxml", "didl_lite", "voluptuous", "zstandard"),
-    *("aiosmtplib", "argon2", "feedparser", "pyee", "python_socks"),
+    *("aiosmtplib", "argon2", "feedparser", "frostwork", "pyee", "python_socks", "w3lib"),
 )
 """Large packages that keep only bytecode, as Python's library does. Their licenses allow it."""
 

@@ -17,7 +17,7 @@ HEARTH = ROOT / "hearth"
 LAYERS: dict[str, set[str]] = {
     "core": set(),
     "util": set(),
-    "config": set(),
+    "config": {"core"},
     "runtime": {"core"},
     "actions": {"core", "runtime"},
     "store": {"core"},
@@ -60,7 +60,7 @@ IMPURE_STDLIB = {
 """Pure modules take time and randomness as arguments, and do no I/O or logging."""
 
 PURE_LIBRARIES = (
-    "charset_normalizer.", "cryptography.", "idna.", "msgspec.", "re2.", "regex.", "urllib.parse.",
+    "cryptography.", "idna.", "msgspec.", "re2.", "regex.", "urllib.parse.", "w3lib.encoding.",
     "zstandard.",
 )  # fmt: skip
 

@@ -15,8 +15,8 @@ from hearth.core.messages.erasure.models import DELETED_NAME
 from tests.support.paths import ROOT
 
 SOURCES = (
-    "actions/**/*.py", "core/**/*.py", "runtime/**/*.py", "store/images/*.py", "net/rest/api.py",
-    "net/rest/bodies.py",
+    "actions/**/*.py", "core/**/*.py", "runtime/**/*.py", "store/images/*.py", "store/feeds.py",
+    "net/rest/api.py", "net/rest/bodies.py",
 )  # fmt: skip
 
 EXCLUDED = (

@@ -314,7 +314,7 @@ def _parse_page(request: dict[str, Any]) -> dict[str, Any]:
 
 def _parse_feed(request: dict[str, Any]) -> dict[str, Any]:
     """Write a parsed feed to a file, because it can be too long for a line."""
-    from hearth.store.images.feeds import parse_feed  # imported on first use
+    from hearth.store.feeds import parse_feed  # imported on first use
 
     data = Path(request["file"]).read_bytes()
     document = parse_feed(data, request["content_type"], request["url"], request["private_url"])

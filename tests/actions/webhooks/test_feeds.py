@@ -25,7 +25,7 @@ from hearth.net.outbound.policy import OutboundPolicy
 from hearth.net.outbound.previews import HttpWebClient
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.state.feeds import MAX_CONCURRENT_PER_GUILD, MAX_CONCURRENT_PER_HOST
-from hearth.store.images.feeds import parse_feed
+from hearth.store.feeds import parse_feed
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
 from tests.support.actions.crashes import KillSwitch, restart
 from tests.support.actions.forums import make_forum, patch

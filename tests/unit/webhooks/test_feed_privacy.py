@@ -6,7 +6,7 @@ import pytest
 
 from hearth.core.webhooks.feeds.models import FeedDocument
 from hearth.core.webhooks.feeds.privacy import is_public_url
-from hearth.store.images.feeds import parse_feed
+from hearth.store.feeds import parse_feed
 from tests.support.feed_site import rss
 
 UUID = "0b9c1a52-7d3e-4f60-8a11-5c2e9d7f4b36"

@@ -11,7 +11,7 @@ from hearth.core.webhooks.feeds.messages import entry_message
 from hearth.core.webhooks.feeds.models import MAX_FEED_BYTES, FeedDocument, FeedEntry
 from hearth.core.webhooks.feeds.selection import make_fingerprint, select_entries
 from hearth.core.webhooks.feeds.urls import normalize_url
-from hearth.store.images.feeds import MAX_DEPTH, parse_feed
+from hearth.store.feeds import MAX_DEPTH, parse_feed
 from tests.support.feed_site import item, rss
 
 URL = "https://kiln.example/blog/feed"
