@@ -9,18 +9,19 @@ from typing import TypeVar
 import msgspec
 from msgspec import Struct
 
+from hearth.core.batches import batched
 from hearth.core.encryption import unseal
 from hearth.core.errors import INVALID_FORM, ApiError
 from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.core.operator.stamps import UNCONFIRMED_REASON
 from hearth.core.outbox import BATCH_PARAM, OutboxEntry, SealedBody
 from hearth.core.ports.errors import StorageError, failure_reason
+from hearth.core.retry import backoff_s
 from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.outbox import Step
 from hearth.runtime.partitions import NotLeaderError
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import Scope
-from hearth.util.batches import batches
 
 T = TypeVar("T")
 
@@ -97,7 +98,7 @@ def batch_steps(
     operation: str, guild_id: int, items: Sequence[T], build_body: Callable[[list[T]], Struct]
 ) -> list[Step]:
     """Return one step for each batch of items."""
-    bodies = (build_body([*batch]) for batch in batches(items, BATCH_SIZE))
+    bodies = (build_body(batch) for batch in batched(items, BATCH_SIZE))
     return [batch_step(operation, guild_id, body) for body in bodies]
 
 
@@ -183,9 +184,9 @@ async def _run(runtime: Runtime, entry: OutboxEntry, *, is_retry: bool) -> bool:
     except Exception:
         logger.exception("step failed name=%s id=%d", entry.operation, entry.id)
         if is_retry:
-            last_s, _ = runtime.outbox.backoffs.get(entry.id, (0, 0))
-            delay_s = min(2 * last_s or POLL_INTERVAL_S, MAX_BACKOFF_S)
-            runtime.outbox.backoffs[entry.id] = delay_s, runtime.clock.now() + delay_s
+            failures, _ = runtime.outbox.backoffs.get(entry.id, (0, 0))
+            delay_s = backoff_s(failures, POLL_INTERVAL_S, MAX_BACKOFF_S)
+            runtime.outbox.backoffs[entry.id] = failures + 1, runtime.clock.now() + delay_s
     else:
         runtime.outbox.finish([entry])
         return True

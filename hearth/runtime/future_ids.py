@@ -3,6 +3,7 @@
 import logging
 from collections.abc import Sequence
 
+from hearth.core.batches import batched
 from hearth.core.ids import created_ms, first_id
 from hearth.core.messages.log import MessageLog
 from hearth.runtime.maintenance import BATCH_SIZE
@@ -34,8 +35,7 @@ async def _affected_channels(
 ) -> dict[int, int]:
     """Return the newest message of each channel that has one above `limit`."""
     newest: dict[int, int] = {}
-    for start in range(0, len(channel_ids), BATCH_SIZE):
-        batch = channel_ids[start : start + BATCH_SIZE]
+    for batch in batched(channel_ids, BATCH_SIZE):
         await log.load_heads(batch)
         newest |= {each: id for each in batch if (id := log.last_id(each) or 0) > limit}
     return newest

@@ -6,6 +6,7 @@ from functools import partial
 from math import inf
 from typing import TypeVar
 
+from hearth.core.batches import batched
 from hearth.core.cluster.partitions import PARTITIONS
 from hearth.core.messages.log import CONSUMERS, ORPHAN_MARKER, PURGE_MARKER
 from hearth.core.ports.errors import StorageError, StorageOpenError, StorageUnavailableError
@@ -122,8 +123,8 @@ async def _mark_orphans(runtime: Runtime, found: set[int]) -> None:
 async def _filter_orphans(runtime: Runtime, channel_ids: set[int]) -> set[int]:
     """Return the channels that have messages, but are missing from SQL."""
     missing, orphans = await unknown_channels(runtime, sorted(channel_ids)), set[int]()
-    for start in range(0, len(missing), BATCH_SIZE):
-        await runtime.log.load_heads(batch := missing[start : start + BATCH_SIZE])
+    for batch in batched(missing, BATCH_SIZE):
+        await runtime.log.load_heads(batch)
         orphans |= {id for id in batch if runtime.log.last_id(id) is not None}
     return orphans
 
@@ -143,8 +144,7 @@ async def all_channels(runtime: Runtime) -> list[int]:
 async def unknown_channels(runtime: Runtime, channel_ids: Sequence[int]) -> list[int]:
     """Return the channels that are missing from SQL."""
     unknown: list[int] = []
-    for start in range(0, len(channel_ids), BATCH_SIZE):
-        batch = channel_ids[start : start + BATCH_SIZE]
+    for batch in batched(channel_ids, BATCH_SIZE):
         existing = await runtime.metadata.existing_channels(batch)
         unknown += [channel_id for channel_id in batch if channel_id not in existing]
     return unknown

@@ -55,8 +55,8 @@ class Outbox:
         """The entries that the job must leave alone."""
         self.retries: dict[int, asyncio.Task[bool]] = {}
         """The running retries, by entry."""
-        self.backoffs: dict[int, tuple[float, float]] = {}
-        """For entries that raised an unexpected error: the last delay, and when it ends."""
+        self.backoffs: dict[int, tuple[int, float]] = {}
+        """For entries that raised an unexpected error: how often, and when the delay ends."""
         self.found_at: dict[int, float] = {}
         """When the job first found each entry that is still stored."""
         self.wakeup = asyncio.Event()

@@ -27,6 +27,7 @@ from contextlib import AbstractAsyncContextManager, nullcontext
 from msgspec import Struct
 
 from hearth.core.backups.manifest import BackupWriter
+from hearth.core.batches import batched
 from hearth.core.caches import ByteCache
 from hearth.core.cluster.invalidations import RecipientChange
 from hearth.core.cluster.partitions import PARTITIONS, partition_of
@@ -395,8 +396,7 @@ class Runtime:
             if aggregate_id not in self.aggregates
             or self.aggregates[aggregate_id].version == UNCONFIRMED
         ]
-        for start in range(0, len(missing), MAX_CONCURRENT_LOADS):
-            batch = missing[start : start + MAX_CONCURRENT_LOADS]
+        for batch in batched(missing, MAX_CONCURRENT_LOADS):
             await asyncio.gather(*map(self.load_aggregate, batch))
 
     def _start_loading(self, aggregate_id: int) -> asyncio.Future[Aggregate]:

@@ -19,6 +19,7 @@ from typing import cast
 import msgspec
 from msgspec.structs import replace
 
+from hearth.core.retry import backoff_s
 from hearth.core.voice.media_messages import Lane, MediaMessage, TrackDeclaration
 from hearth.core.voice.ports import (
     Advertisement,
@@ -263,7 +264,7 @@ class MediaProcess:
     # Lifecycle
 
     async def _run(self) -> None:
-        wait = MIN_RESTART_DELAY_S
+        failures = 0
         while not self._closing:
             started_at = self._loop.time()
             try:
@@ -276,10 +277,10 @@ class MediaProcess:
             if self._closing:
                 return
             if self._loop.time() - started_at >= MIN_UPTIME_S:
-                wait = MIN_RESTART_DELAY_S
+                failures = 0
             else:
-                await asyncio.sleep(wait)
-                wait = min(2 * wait, MAX_RESTART_DELAY_S)
+                await asyncio.sleep(backoff_s(failures, MIN_RESTART_DELAY_S, MAX_RESTART_DELAY_S))
+                failures += 1
             self.restarts += 1
 
     async def _run_once(self) -> None:

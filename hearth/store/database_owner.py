@@ -13,10 +13,11 @@ from pathlib import Path
 
 from hearth.core.operator.stamps import STAMP_MARKER
 from hearth.core.ports.errors import StorageError, StorageOpenError
-from hearth.store.filesystem import read_or_empty, write_durably
+from hearth.store.filesystem import read_or_empty
 from hearth.store.location import was_copied
 from hearth.store.metadata import SqlMetadataStore
 from hearth.store.upgrades.metadata import StoredMetadata
+from hearth.util.atomic_write import write_atomically
 
 START_COUNT_FILE = "metadata.starts"
 """Counts starts like a cursor in the database, but falls behind if another directory starts."""
@@ -52,7 +53,7 @@ async def count_start(metadata: StoredMetadata, store: SqlMetadataStore) -> None
     count = await store.cursor(name) + 1
     with suppress(OSError, StorageError):
         # In this order, a crash doesn't lock this directory out.
-        await asyncio.to_thread(write_durably, metadata.data / START_COUNT_FILE, b"%d\n" % count)
+        await asyncio.to_thread(write_atomically, metadata.data / START_COUNT_FILE, b"%d\n" % count)
         await store.set_cursors({name: count})
 
 

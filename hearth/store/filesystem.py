@@ -1,4 +1,4 @@
-"""File system helpers: streaming copies with hashing and space checks, and durable writes."""
+"""File system helpers: streaming copies with hashing and space checks."""
 
 import ctypes
 import errno
@@ -134,15 +134,6 @@ def digest_file(path: Path, check_canceled: Callable[[], None] = lambda: None) -
     return FileDigest(size, digest.hexdigest())
 
 
-def fsync_dir(folder: Path) -> None:
-    """Flush a directory's entries to disk."""
-    descriptor = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
-    try:
-        os.fsync(descriptor)
-    finally:
-        os.close(descriptor)
-
-
 def sync_filesystem(folder: Path) -> None:
     """Flush the file system containing a directory. `os.sync` would wait for all others too."""
     descriptor = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
@@ -158,15 +149,3 @@ def make_private_dirs(path: Path) -> None:
     if not path.is_dir():
         make_private_dirs(path.parent)
         path.mkdir(mode=0o700)
-
-
-def write_durably(path: Path, content: bytes) -> None:
-    """Write a small file atomically and durably."""
-    new = path.with_name(f"{path.name}.new")
-    descriptor = os.open(new, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
-    with os.fdopen(descriptor, "wb") as file:
-        file.write(content)
-        file.flush()
-        os.fsync(descriptor)
-    new.replace(path)
-    fsync_dir(path.parent)

@@ -11,7 +11,8 @@ from hearth.core.backups.manifest import KEY_FILE, MESSAGES_FILE, METADATA_FILE
 from hearth.core.ports.errors import StorageOpenError
 from hearth.store.data_directory import CASSANDRA_ID_FILE, POSTGRES_ID_FILE
 from hearth.store.files.bucket_claim import BucketClaim, read_bucket_claim, save_bucket_claim
-from hearth.store.filesystem import fsync_dir, read_or_empty, write_durably
+from hearth.store.filesystem import read_or_empty
+from hearth.util.atomic_write import fsync_dir, write_atomically
 
 
 class ServerIdentity(Struct, frozen=True):
@@ -56,7 +57,7 @@ def adopt_identity(data: Path, identity: ServerIdentity, files: str) -> None:
     data.mkdir(mode=0o700, parents=True, exist_ok=True)
     for name, content in parts.items():
         if not known[name]:
-            write_durably(data / name, content)
+            write_atomically(data / name, content)
     if read_bucket_claim(data) != identity.files and identity.files.place == files:
         save_bucket_claim(data, identity.files)
     fsync_dir(data)

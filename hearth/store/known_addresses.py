@@ -14,8 +14,8 @@ from typing import Protocol
 import msgspec
 
 from hearth.core.ports.errors import StorageOpenError, StorageUnreachableError
-from hearth.store.filesystem import write_durably
 from hearth.store.transfer.state import BackendSettings, get_storage_layout
+from hearth.util.atomic_write import write_atomically
 
 logger = logging.getLogger(__name__)
 
@@ -53,7 +53,7 @@ class KnownAddresses:
         if address is None or known.get(setting) == address:
             return
         try:
-            write_durably(self._path, msgspec.json.encode(known | {setting: address}))
+            write_atomically(self._path, msgspec.json.encode(known | {setting: address}))
         except OSError as error:  # A full disk must not prevent startup.
             logger.warning("address not recorded setting=%s reason=%s", setting, error)
 

@@ -17,7 +17,7 @@ import msgspec
 from msgspec import Struct
 
 from hearth.core.backups.manifest import KEY_FILE
-from hearth.store.filesystem import write_durably
+from hearth.util.atomic_write import write_atomically
 
 logger = logging.getLogger(__name__)
 
@@ -167,7 +167,7 @@ class LocationFile:
     def _save(self) -> None:
         try:
             with self._lock:
-                write_durably(self._path, msgspec.json.encode(self._record))
+                write_atomically(self._path, msgspec.json.encode(self._record))
         except OSError as error:  # A full disk has its own alert.
             logger.info("location not recorded reason=%s", error)
 

@@ -17,8 +17,9 @@ from hearth.core.backups.manifest import KEY_FILE
 from hearth.core.encryption import keyed_hash
 from hearth.core.ports.errors import StorageError, StorageOpenError
 from hearth.store.data_directory import POSTGRES_ID_FILE
-from hearth.store.filesystem import read_or_empty, write_durably
+from hearth.store.filesystem import read_or_empty
 from hearth.store.sql.sqlite_tools import sqlite_tools
+from hearth.util.atomic_write import write_atomically
 
 if TYPE_CHECKING:
     from hearth.store.metadata import SqlMetadataStore
@@ -109,7 +110,7 @@ def save_spare_key(data: Path, key: bytes) -> None:
     if (data / KEY_FILE).is_symlink():
         (data / SPARE_KEY_FILE).unlink(missing_ok=True)
     elif read_or_empty(data / SPARE_KEY_FILE) != key:
-        write_durably(data / SPARE_KEY_FILE, key)
+        write_atomically(data / SPARE_KEY_FILE, key)
 
 
 def _had_key(metadata: Path) -> bool:

@@ -1,7 +1,7 @@
 """Batches items that arrive close together, so one task handles many of them."""
 
 import asyncio
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
 from contextlib import nullcontext
 from typing import Generic, TypeVar
 
@@ -42,11 +42,6 @@ class Batcher(Generic[T]):
             if self._open is not None and self._open[0] is items:
                 self._open = None
             await handler(items)
-
-
-def batches(items: Sequence[T], size: int) -> Iterator[Sequence[T]]:
-    """Yield consecutive slices of at most `size` items."""
-    return (items[start : start + size] for start in range(0, len(items), size))
 
 
 async def paced(items: Iterable[T]) -> AsyncIterator[T]:

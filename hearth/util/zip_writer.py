@@ -11,10 +11,9 @@ from pathlib import Path
 from types import TracebackType
 from typing import IO, Self, TypeVar
 
-T = TypeVar("T")
+from hearth.util.atomic_write import TEMP_SUFFIX, fsync_dir
 
-TEMP_SUFFIX = ".new"
-"""The suffix of an incomplete file."""
+T = TypeVar("T")
 
 
 class ZipWriter:
@@ -94,11 +93,7 @@ class ZipWriter:
             raise
         self._file.close()
         self._temp_path.replace(self._path)
-        folder = os.open(self._path.parent, os.O_RDONLY)
-        try:
-            os.fsync(folder)
-        finally:
-            os.close(folder)
+        fsync_dir(self._path.parent)
 
     def _discard(self) -> None:
         self._temp_path.unlink(missing_ok=True)

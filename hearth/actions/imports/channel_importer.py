@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
-from itertools import chain, islice
+from itertools import chain
 from math import ceil
 
 from hearth.actions.imports import convert_messages, ledger
@@ -11,6 +11,7 @@ from hearth.actions.imports.backfill import backfill_files, find_incomplete
 from hearth.actions.imports.guild_importer import GuildImporter, ImportTarget
 from hearth.actions.imports.throttle import ImportThrottle
 from hearth.actions.messages.files.attachments import attachment_rows
+from hearth.core.batches import batched
 from hearth.core.commits import Entity
 from hearth.core.errors import ApiError
 from hearth.core.guilds.channels import Channel
@@ -243,7 +244,7 @@ class ChannelImporter:
         runtime, aggregate = self._runtime, await self._guild_importer.get_aggregate()
         posted: list[asyncio.Future[None]] = []
         try:
-            while batch := list(islice(entries, WRITE_BATCH_SIZE)):
+            for batch in batched(entries, WRITE_BATCH_SIZE):
                 await self._throttle.spread(ceil((count - len(posted)) / WRITE_BATCH_SIZE))
                 for entry in batch:
                     entry.low_priority = len(posted) + 1 < count or runtime.load.is_busy

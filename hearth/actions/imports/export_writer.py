@@ -2,7 +2,6 @@
 
 import re
 from collections.abc import Iterable, Sequence
-from itertools import islice
 from pathlib import Path
 
 import msgspec
@@ -18,6 +17,7 @@ from hearth.actions.community.welcome_screens import (
 from hearth.actions.imports.feeds import export_feeds
 from hearth.actions.messages.render import decode_messages
 from hearth.actions.moderation.automod_rules import list_auto_moderation_rules
+from hearth.core.batches import batched
 from hearth.core.errors import UNKNOWN_GUILD, ApiError
 from hearth.core.guilds.channels import TEXT_CHANNELS
 from hearth.core.guilds.member_table import copy_members
@@ -144,8 +144,7 @@ class _ExportWriter:
                 )
 
     async def _write_members(self, snapshot: Snapshot) -> None:
-        members = iter(copy_members(snapshot.members))
-        while page := [*islice(members, PAGE_SIZE)]:
+        for page in batched(copy_members(snapshot.members), PAGE_SIZE):
             await self._load_users(member.user_id for member in page)
             records = [
                 ForeignMember(
@@ -175,10 +174,8 @@ class _ExportWriter:
         """Write the threads of the exported channels, and return their IDs."""
         await self._archive.write(export_format.THREADS, b"")
         ids, exported_ids = await self._runtime.metadata.thread_ids(self._guild_id), list[int]()
-        for start in range(0, len(ids), PAGE_SIZE):
-            page = await self._runtime.metadata.threads(
-                self._guild_id, ids[start : start + PAGE_SIZE]
-            )
+        for batch in batched(ids, PAGE_SIZE):
+            page = await self._runtime.metadata.threads(self._guild_id, batch)
             page = [thread for thread in page if thread.channel.parent_id in snapshot.channels]
             await self._write_lines(
                 export_format.THREADS, [serialize_thread(thread) for thread in page]

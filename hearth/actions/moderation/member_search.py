@@ -6,12 +6,12 @@ Python's `casefold` also behaves the same everywhere, unlike case folding in SQL
 
 import asyncio
 from collections.abc import AsyncIterator, Callable, Iterable, Sequence
-from itertools import islice
 from operator import attrgetter
 
 from hearth.actions.guilds.members import SEARCH_BATCH_SIZE, require_members_intent
 from hearth.actions.moderation.scopes import MemberSignals, ModeratorScope, load_signals
 from hearth.actions.users.last_seen import is_recently_active, today, unsaved_visitors
+from hearth.core.batches import batched
 from hearth.core.errors import UNKNOWN_ROLE
 from hearth.core.guilds.member_table import copy_members
 from hearth.core.guilds.members import Member, member_object
@@ -81,10 +81,10 @@ async def _search_user_names(users: Sequence[User], text: str) -> set[int]:
     Scanning all users is faster than looking up each member's user.
     """
     matching_ids: set[int] = set()
-    for start in range(0, len(users), SEARCH_BATCH_SIZE):
+    for batch in batched(users, SEARCH_BATCH_SIZE):
         matching_ids |= {
             user.id
-            for user in users[start : start + SEARCH_BATCH_SIZE]
+            for user in batch
             if text in fold(user.username) or (user.global_name and text in fold(user.global_name))
         }
         await asyncio.sleep(0)
@@ -154,7 +154,7 @@ async def filter_members(
     # A copy, because members can join and leave in the meantime.
     members = copy_members(scope.snapshot.members)
     remaining = reversed(members) if backwards else iter(members)
-    while batch := [*islice(remaining, SEARCH_BATCH_SIZE)]:
+    for batch in batched(remaining, SEARCH_BATCH_SIZE):
         for member_filter in filters:
             batch = member_filter(batch)
         yield batch

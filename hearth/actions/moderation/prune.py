@@ -15,6 +15,7 @@ from hearth.actions.moderation.member_search import (
 )
 from hearth.actions.moderation.scopes import load_signals, resume_as_moderator
 from hearth.actions.users.last_seen import today
+from hearth.core.batches import batched
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.events import GuildMemberRemove
 from hearth.core.guilds.member_table import peek_member
@@ -37,7 +38,7 @@ from hearth.core.permissions import P, outranks
 from hearth.core.rate_limits import Rate
 from hearth.runtime.follow_ups import BATCH_SIZE, batch_steps, follow_up_in_batches, is_retry
 from hearth.runtime.scopes import AuditDraft, GuildScope
-from hearth.util.batches import batches, paced
+from hearth.util.batches import paced
 
 REQUIRED_PERMISSIONS = P.KICK_MEMBERS | P.MANAGE_GUILD
 
@@ -123,7 +124,7 @@ async def resume_prune(scope: GuildScope, body: PendingPrune) -> None:
     members = [*filter(None, (peek_member(scope.snapshot.members, i) for i in body.member_ids))]
     for member_filter in filters:
         members = member_filter(members)
-    for batch in batches(members, BATCH_SIZE):  # An earlier version stored one step for all.
+    for batch in batched(members, BATCH_SIZE):  # An earlier version stored one step for all.
         await _remove(scope, batch, body.days)
 
 

@@ -18,6 +18,7 @@ from hearth.actions.notifications.decision_log import DecisionLog
 from hearth.actions.notifications.delay_queue import DelayQueue
 from hearth.actions.notifications.evaluator import NotificationEvaluator, follows_thread
 from hearth.actions.notifications.recipients import DEFAULT_SETTINGS, RecipientCache
+from hearth.core.batches import batched
 from hearth.core.guilds.models import Guild
 from hearth.core.ids import created_ms
 from hearth.core.messages.log import EntryKind
@@ -265,8 +266,7 @@ class NotificationFanout:
     async def _load_decided(self, user_ids: set[int]) -> dict[int, set[int]]:
         decided = self._decided
         missing = [*user_ids - decided.keys()]
-        for start in range(0, len(missing), DECISIONS_BATCH_SIZE):
-            batch = missing[start : start + DECISIONS_BATCH_SIZE]
+        for batch in batched(missing, DECISIONS_BATCH_SIZE):
             stored = await self._runtime.metadata.get_decided_ids(batch)
             decided |= {user_id: stored.get(user_id, set()) for user_id in batch}
         return decided

@@ -12,6 +12,7 @@ import time
 from collections import deque
 from collections.abc import Iterable, Mapping, Set
 from contextlib import suppress
+from math import inf
 
 from msgspec.structs import replace
 
@@ -44,6 +45,7 @@ from hearth.actions.notifications.summaries import (
     summarize_message,
 )
 from hearth.actions.notifications.suppressed import Suppressed, SuppressedNotifications
+from hearth.core.batches import batched
 from hearth.core.cluster.invalidations import RecipientChange
 from hearth.core.cluster.partitions import partition_of
 from hearth.core.commits import Commit
@@ -70,6 +72,7 @@ from hearth.core.notifications.rules import (
     NotificationVerdict,
 )
 from hearth.core.operations import SYSTEM
+from hearth.core.retry import backoff_s
 from hearth.core.text.unicode import truncate
 from hearth.core.users.events import SecurityEventCreate
 from hearth.core.users.models import Token
@@ -203,8 +206,7 @@ class Notifier:
         pending: list[tuple[int, NotifiablePost, int]] = []
         partitions = journals if runtime.log.is_partitioned else None
         user_ids = await runtime.metadata.list_waiting_users(partitions)
-        for start in range(0, len(user_ids), BATCH_SIZE):
-            batch = user_ids[start : start + BATCH_SIZE]
+        for batch in batched(user_ids, BATCH_SIZE):
             page = await runtime.metadata.get_waiting_decisions(batch)
             started_at = time.monotonic()
             for user_id, decisions in page.items():
@@ -377,11 +379,9 @@ class Notifier:
         # On a retry, load users individually, so that one failure cannot block the others.
         batch_size = 1 if batch.attempts else BATCH_SIZE
         try:
-            for start in range(0, len(user_ids), batch_size):
+            for page in batched(user_ids, batch_size):
                 try:
-                    await self._notify_users(
-                        batch, user_ids[start : start + batch_size], is_large=is_large
-                    )
+                    await self._notify_users(batch, page, is_large=is_large)
                     errors = 0
                 except Exception:
                     errors += 1
@@ -397,9 +397,8 @@ class Notifier:
         """Retry the unprocessed users later, or give up on them."""
         remaining = self.delay_queue.remaining_users(batch)
         if remaining and batch.attempts + 1 < MAX_ATTEMPTS:
-            self.delay_queue.schedule_retry(
-                batch, remaining, self.runtime.wall_ms() + RETRY_DELAY_MS * 2**batch.attempts
-            )
+            delay_ms = int(backoff_s(batch.attempts, RETRY_DELAY_MS / 1000, inf) * 1000)
+            self.delay_queue.schedule_retry(batch, remaining, self.runtime.wall_ms() + delay_ms)
         elif remaining:
             self.delay_queue.drop(batch, remaining)
             logger.error(

@@ -8,7 +8,7 @@ from pathlib import Path
 from hearth.core.errors import FEATURE_DISABLED, ApiError
 from hearth.core.ports.errors import StorageUnavailableError
 from hearth.runtime.runtime import Runtime
-from hearth.util.zip_writer import TEMP_SUFFIX
+from hearth.util.atomic_write import TEMP_SUFFIX
 
 EXPORTS_DIR = "exports"
 

@@ -16,6 +16,7 @@ from hearth.core.notifications.email.models import MAX_EMAIL_DELAY_MS, QueuedEma
 from hearth.core.notifications.email.ports import OutgoingEmail
 from hearth.core.notifications.email.templates import brand_email, render_account_email
 from hearth.core.operations import SYSTEM, operation
+from hearth.core.retry import backoff_s
 from hearth.core.text.addresses import deliverable_email
 from hearth.core.users.models import User
 from hearth.runtime.dispatch import dispatch
@@ -151,9 +152,7 @@ async def _send_email(runtime: Runtime, row: QueuedEmail) -> bool:
     email = msgspec.json.decode(payload, type=OutgoingEmail)
     sent = await mailer.send(replace(email, id=str(row.id)))
     if sent.result == "later":
-        delay_s = max(
-            sent.wait_s, min(INITIAL_RETRY_DELAY_S * 2 ** min(row.tries, 10), MAX_RETRY_DELAY_S)
-        )
+        delay_s = backoff_s(row.tries, INITIAL_RETRY_DELAY_S, MAX_RETRY_DELAY_S, sent.wait_s)
         due = runtime.wall_ms() + min(int(delay_s * 1000), MAX_EMAIL_DELAY_MS)
         await runtime.write([replace(row, due_at_ms=due, tries=row.tries + 1)])
         return False

@@ -7,8 +7,8 @@ deletes the token.
 
 import asyncio
 import logging
-from itertools import islice
 
+from hearth.core.batches import batched
 from hearth.core.moderation.member_records import DAY_MS, LastSeen
 from hearth.core.operations import SYSTEM, operation
 from hearth.core.ports.errors import StorageError
@@ -51,7 +51,7 @@ async def flush_last_seen(runtime: Runtime) -> None:
     if activity.day != day and runtime.presence.is_complete:
         activity.day = day
         connected = runtime.presence.user_ids()
-        while batch := [*islice(connected, BATCH_SIZE)]:
+        for batch in batched(connected, BATCH_SIZE):
             activity.visitors.update(filter(runtime.leads, batch))
             await asyncio.sleep(0)
     pending = list(activity.visitors)

@@ -15,6 +15,7 @@ from hearth.actions.messages.files.attachments import delete_files
 from hearth.actions.messages.lost import delete_if_lost
 from hearth.actions.messages.render import decode_messages, try_decode_message, try_load_message
 from hearth.actions.webhooks.followed_channels import get_followed_channel
+from hearth.core.batches import batched
 from hearth.core.commits import Entity
 from hearth.core.errors import ApiError
 from hearth.core.messages.announcements import DELETED_TEXT, Crosspost
@@ -87,8 +88,8 @@ async def derive(runtime: Runtime, rows: list[JournalRow]) -> tuple[list[Entity]
         original = try_decode_message(record)
         if record is None or (original and original.flags & MessageFlag.CROSSPOSTED):
             deliveries = [CrosspostDelivery(item, original) for item in group]
-            for start in range(0, len(deliveries), DELIVERY_BATCH_SIZE):
-                await _deliver(runtime, deliveries[start : start + DELIVERY_BATCH_SIZE])
+            for batch in batched(deliveries, DELIVERY_BATCH_SIZE):
+                await _deliver(runtime, batch)
     await follow_journal(runtime, rows)
     return [], []
 

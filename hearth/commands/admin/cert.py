@@ -97,6 +97,6 @@ def _write_certificate(folder: Path, names: list[str]) -> bool:
     authority = known or LocalCa.create(file, names[0], private_only=False)
     authority.renew_if_invalid(file, time.time())
     certificate, key = authority.issue(names)
-    write_atomically(folder / "key.pem", key)
-    write_atomically(folder / "certificate.pem", certificate, 0o644)
+    write_atomically(folder / "key.pem", key, make_dir=True)
+    write_atomically(folder / "certificate.pem", certificate, 0o644, make_dir=True)
     return known is None

@@ -44,7 +44,7 @@ def write_bundle(file: Path, extra: bytes, base: str | None = None) -> None:
     """Write a CA bundle with `extra` and the file `base`, which defaults to the system's."""
     if not (base and Path(base).is_file()):
         base = ssl.get_default_verify_paths().cafile or certifi.where()
-    write_atomically(file, extra + b"\n" + Path(base).read_bytes(), 0o644)
+    write_atomically(file, extra + b"\n" + Path(base).read_bytes(), 0o644, make_dir=True)
 
 
 def write_java_truststore(file: Path, bundle: Path) -> None:

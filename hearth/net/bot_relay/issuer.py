@@ -30,7 +30,7 @@ def _ensure_identity(file: Path) -> x509.Certificate:
     # A stored key would not be safe: Java ignores name constraints on a trusted root.
     ca = LocalCa.generate(RELAY_HOST, private_only=False)
     certificate, key = ca.issue(_NAMES, root_validity())
-    write_atomically(file, key + certificate + certificate_pem(ca.certificate))
+    write_atomically(file, key + certificate + certificate_pem(ca.certificate), make_dir=True)
     return ca.certificate
 
 
@@ -39,7 +39,9 @@ def _write_truststore(file: Path, bundle: Path) -> None:
     with warnings.catch_warnings(action="ignore"):
         roots = x509.load_pem_x509_certificates(bundle.read_bytes())
     entries = [pkcs12.PKCS12Certificate(root, b"%d" % i) for i, root in enumerate(roots)]
-    write_atomically(file, pkcs12.serialize_java_truststore(entries, NoEncryption()), 0o644)
+    write_atomically(
+        file, pkcs12.serialize_java_truststore(entries, NoEncryption()), 0o644, make_dir=True
+    )
 
 
 def main(task: str, file: str, bundle: str = "") -> None:

@@ -3,7 +3,6 @@
 import asyncio
 from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
-from itertools import islice
 from typing import Any
 
 import msgspec
@@ -12,6 +11,7 @@ from msgspec import Raw, Struct
 from hearth.actions.users.auth.tokens import session_id_hash
 from hearth.actions.users.gateway import MemberRequestResult, RequestGuildMembers, sanitize_nonce
 from hearth.actions.users.server_config import ServerConfigObject, server_config_object
+from hearth.core.batches import batched
 from hearth.core.bots.models import PRIVILEGED_INTENT_FLAGS
 from hearth.core.errors import ApiError
 from hearth.core.events.base import Intent
@@ -198,7 +198,7 @@ def build_guild_create(
             return
         members, offline = d.pop("members"), _list_offline_members(session, aggregate)
         pieces.extend((_encode(d)[:-1], b',"members":', _encode(members)[:-1]))
-        while batch := [*islice(offline, MEMBERS_PER_STEP)]:
+        for batch in batched(offline, MEMBERS_PER_STEP):
             rendered = [member_object(member, aggregate.user(member.user_id)) for member in batch]
             pieces.extend((b",", _encode(rendered)[1:-1]))
             if len(batch) == MEMBERS_PER_STEP:

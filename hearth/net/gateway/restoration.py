@@ -11,6 +11,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 
+from hearth.core.batches import batched
 from hearth.core.cluster.presence.records import PresenceRecord, appearance
 from hearth.core.errors import ApiError
 from hearth.core.ports.errors import DatabaseUnavailableError, MessagesUnavailableError
@@ -22,7 +23,6 @@ from hearth.net.gateway.session_record import SavedSession
 from hearth.net.gateway.websocket.codec import Payload
 from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.runtime import MAX_CONCURRENT_LOADS
-from hearth.util.batches import batches
 
 logger = logging.getLogger(__name__)
 
@@ -110,7 +110,7 @@ class Restoration:
                     room -= len(waiting[guild_id])
             await self._load(step)
             await self._pause(min(loop.time() - began_at, MAX_PAUSE_S))
-        for user_ids in batches([*self._hub.by_user], USERS_PER_STEP):
+        for user_ids in batched([*self._hub.by_user], USERS_PER_STEP):
             with suppress(ApiError):
                 await runtime.load_users(user_ids)
         runtime.load_hooks.remove(self._on_loaded)

@@ -37,6 +37,7 @@ from hearth.net.gateway.session import RESUME_TIMEOUT_S
 from hearth.net.gateway.session_record import SavedSession
 from hearth.net.gateway.websocket.codec import Payload
 from hearth.runtime.dispatch import dispatch
+from hearth.util.atomic_write import write_atomically
 from hearth.util.memory import gc_paused
 
 logger = logging.getLogger(__name__)
@@ -143,17 +144,9 @@ def _decode(raw: bytes) -> SessionFile:
 
 
 def _write(path: Path, content: bytes) -> bool:
-    temporary = path.with_suffix(".new")
     try:
-        descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
-        with os.fdopen(descriptor, "wb") as file:
-            file.write(content)
-            file.flush()
-            os.fsync(file.fileno())
-        temporary.replace(path)
+        write_atomically(path, content)
     except OSError as error:
-        with suppress(OSError):
-            temporary.unlink()
         logger.warning("sessions were not saved: %s", error.strerror)
         return False
     return True

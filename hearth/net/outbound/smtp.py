@@ -34,7 +34,7 @@ from hearth.core.notifications.email.ports import OutgoingEmail
 from hearth.core.notifications.email.templates import truncate_line
 from hearth.core.notifications.push.ports import DeliveryResult
 from hearth.core.operator.models import AlertText
-from hearth.core.retry import FailureKind
+from hearth.core.retry import FailureKind, backoff_s
 from hearth.core.service_health import ServiceHealth
 from hearth.core.text.addresses import deliverable_email
 from hearth.net.outbound.smtp_errors import LOGIN, QUOTA, classify_smtp_reply
@@ -105,7 +105,7 @@ class SmtpMailer:
         self._tls = None if settings.tls == "none" else ssl.create_default_context()
         self._is_trust_stale = False
         self._paused_until = 0.0
-        self._backoff_s = INITIAL_BACKOFF_S
+        self._outage_count = 0
         self._pause_reason = ""
         self._digests_paused_until = 0.0
         self._rejected: set[str] = set()
@@ -161,7 +161,7 @@ class SmtpMailer:
             return self._handle_outage(reply)
         finally:
             await _disconnect(client)
-        self._backoff_s = INITIAL_BACKOFF_S
+        self._outage_count = 0
         self._rejected.clear()
         self.health.record_success(self._now())
         return DeliveryResult(result="sent")
@@ -245,7 +245,7 @@ class SmtpMailer:
         reason = f"{self.endpoint} does not accept the {subject}: {_format_reply(reply.message)}"
         problem = AlertText(f"Email is not delivered. {redact_addresses(reason)}", rejection.remedy)
         logger.warning("email rejected kind=%s reason=%s", rejection.kind, redact_addresses(reason))
-        self._backoff_s = INITIAL_BACKOFF_S
+        self._outage_count = 0
         if rejection.kind is FailureKind.OPERATOR:
             self.health.record_failure(rejection.kind, problem, now)
             if rejection is QUOTA:
@@ -267,9 +267,10 @@ class SmtpMailer:
 
     def _handle_outage(self, error: Exception) -> DeliveryResult:
         """Handle a failure that would affect every email."""
-        now, wait_s = self._now(), self._backoff_s
+        now = self._now()
+        wait_s = backoff_s(self._outage_count, INITIAL_BACKOFF_S, MAX_BACKOFF_S)
         self._pause_reason, self._paused_until = self._explain_error(error), now + wait_s
-        self._backoff_s = min(wait_s * 2, MAX_BACKOFF_S)
+        self._outage_count += 1
         logger.warning("mail server unavailable reason=%s", redact_addresses(self._pause_reason))
         problem = AlertText(
             f"Email is not delivered. {redact_addresses(self._pause_reason)}", _TEST_HINT

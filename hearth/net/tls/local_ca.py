@@ -81,8 +81,8 @@ class LocalCa:
         ca = cls.generate(host, private_only=private_only)
         # The certificate comes last: without it, there is no CA.
         file.unlink(missing_ok=True)
-        write_atomically(file.with_suffix(".key"), x509_util.key_pem(ca._key))
-        write_atomically(file, x509_util.certificate_pem(ca.certificate), 0o644)
+        write_atomically(file.with_suffix(".key"), x509_util.key_pem(ca._key), make_dir=True)
+        write_atomically(file, x509_util.certificate_pem(ca.certificate), 0o644, make_dir=True)
         return ca
 
     @classmethod
@@ -124,7 +124,7 @@ class LocalCa:
         for extension in old.extensions:
             builder = builder.add_extension(extension.value, extension.critical)
         renewed = builder.sign(key, hashes.SHA256())
-        write_atomically(file, x509_util.certificate_pem(renewed), 0o644)
+        write_atomically(file, x509_util.certificate_pem(renewed), 0o644, make_dir=True)
         self.certificate = renewed
         logger.warning(
             "own authority renewed, devices may have to trust it again fingerprint=%s",

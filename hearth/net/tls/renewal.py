@@ -5,6 +5,8 @@ from pathlib import Path
 import msgspec
 from msgspec import Struct
 
+from hearth.core.retry import backoff_s
+
 FAILURE_FILE = "tls/failure.json"
 """Records the last issuance attempt in the data directory, if it failed."""
 
@@ -45,8 +47,7 @@ def read_failure(data: Path) -> RenewalFailure | None:
 def retry_delay(count: int, *, validation: bool, retry_after_s: float = 0.0) -> float:
     """Return the seconds until the next attempt, after `count` failures in a row."""
     first_s = VALIDATION_RETRY_DELAY_S if validation else MIN_RETRY_DELAY_S
-    backoff_s = min(first_s * 2 ** min(count - 1, 20), MAX_RETRY_DELAY_S)
-    return max(backoff_s, min(retry_after_s, MAX_RETRY_AFTER_S))
+    return backoff_s(count - 1, first_s, MAX_RETRY_DELAY_S, min(retry_after_s, MAX_RETRY_AFTER_S))
 
 
 def renewal_time(

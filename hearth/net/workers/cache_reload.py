@@ -4,12 +4,12 @@ import asyncio
 from collections.abc import Awaitable, Callable, Set
 from functools import partial
 
+from hearth.core.batches import batched
 from hearth.net.gateway.connection import Gateway
 from hearth.net.gateway.session import Session
 from hearth.net.workers.stale_state import retry_until_available
 from hearth.runtime.caches.users import BATCH_SIZE
 from hearth.runtime.runtime import Runtime
-from hearth.util.batches import batches
 
 USER_BATCH_INTERVAL_S = 0.1
 """Paces a reload of all users, because all processes do it at once."""
@@ -64,7 +64,7 @@ class CacheReloader:
     async def _reload_users(self, user_ids: Set[int] | None) -> None:
         users = self._runtime.users
         due = [*(users.known_ids() if user_ids is None else user_ids)]
-        for number, batch in enumerate(batches(due, BATCH_SIZE)):
+        for number, batch in enumerate(batched(due, BATCH_SIZE)):
             await asyncio.sleep(USER_BATCH_INTERVAL_S if number else 0)
             await retry_until_available(partial(users.refresh, batch))
 

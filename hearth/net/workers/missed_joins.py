@@ -4,10 +4,10 @@ import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from functools import partial
 
+from hearth.core.batches import batched
 from hearth.net.gateway.audience import in_shard
 from hearth.net.gateway.connection import Gateway
 from hearth.net.workers.stale_state import retry_until_available
-from hearth.util.batches import batches
 
 BATCH_SIZE = 100
 
@@ -38,7 +38,7 @@ class MissedJoinDetector:
 
     async def find_all(self) -> None:
         """Run `find` for all unverified users, and wait out outages."""
-        for user_ids in batches([*self._gateway.hub.unverified.users], BATCH_SIZE):
+        for user_ids in batched([*self._gateway.hub.unverified.users], BATCH_SIZE):
             await retry_until_available(partial(self.find, user_ids))
 
     async def find(self, user_ids: Iterable[int]) -> None:

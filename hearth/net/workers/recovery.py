@@ -12,6 +12,7 @@ from functools import partial
 
 from msgspec.structs import replace
 
+from hearth.core.batches import batched
 from hearth.core.commits import Commit, apply_commit, decode_commit
 from hearth.core.fingerprints import fingerprint
 from hearth.core.guilds.models import Snapshot
@@ -25,7 +26,6 @@ from hearth.net.workers.stale_state import (
 )
 from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.runtime import Runtime
-from hearth.util.batches import batches
 
 logger = logging.getLogger(__name__)
 
@@ -76,7 +76,7 @@ async def confirm_all(
     started_at = time.monotonic()
     guilds = [each for each in aggregates if each.visibility is not None]
     dms = [each for each in aggregates if each.visibility is None]
-    for batch in *batches(guilds, GUILD_BATCH_SIZE), *batches(dms, DM_BATCH_SIZE):
+    for batch in *batched(guilds, GUILD_BATCH_SIZE), *batched(dms, DM_BATCH_SIZE):
         await retry_until_available(partial(confirm, batch))
     seconds = time.monotonic() - started_at
     logger.info("replicas confirmed aggregates=%d seconds=%.2f", len(aggregates), seconds)

@@ -5,6 +5,7 @@ import logging
 from collections.abc import Sequence
 from functools import partial
 
+from hearth.core.batches import batched
 from hearth.core.commits import Commit
 from hearth.core.fingerprints import fingerprint, full_fingerprint
 from hearth.core.guilds.members import Member
@@ -20,7 +21,6 @@ from hearth.net.workers.recovery import adopt_leader, confirm_all, matches_snaps
 from hearth.net.workers.stale_state import retry_until_available
 from hearth.runtime.aggregate import UNCONFIRMED, Aggregate
 from hearth.runtime.runtime import Runtime
-from hearth.util.batches import batches
 
 logger = logging.getLogger(__name__)
 
@@ -73,7 +73,7 @@ class ReplicaSync:
         is_eager = missed is None or not (self._leader.has_fingerprints or self._is_clean_handover)
         matches: dict[Aggregate, _LoadedState | None] = {}
         if is_eager and missed is not None:
-            for batch in batches([*aggregates.values()], BATCH_SIZE):
+            for batch in batched([*aggregates.values()], BATCH_SIZE):
                 matches |= zip(batch, await asyncio.gather(*map(self._compare, batch)), strict=True)
         # No await follows, so all replicas switch to this leader atomically.
         for aggregate in aggregates.values():

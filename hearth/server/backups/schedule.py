@@ -38,9 +38,9 @@ from hearth.runtime.stamps import StampLedger
 from hearth.server.backups.request import BACKUP_WORK_DIR, SNAPSHOT, BackupRequest
 from hearth.server.operator.stored_settings import LiveSettings
 from hearth.store.data_directory import POSTGRES_ID_FILE
-from hearth.store.filesystem import FileCopier, fsync_dir
 from hearth.store.location import Location, identify_instance, identify_location
 from hearth.util import child_process
+from hearth.util.atomic_write import write_atomically
 from hearth.util.child_process import Process
 from hearth.util.metrics import Metrics
 from hearth.util.shared_uplink import uplink_descriptor
@@ -544,11 +544,4 @@ class BackupScheduler:
 
     def _save(self) -> None:
         path = self._data / BACKUP_STATE_FILE
-        new = path.with_suffix(".new")
-        path.parent.mkdir(mode=0o700, exist_ok=True)
-        new.unlink(missing_ok=True)
-        FileCopier(path.parent).write([msgspec.json.encode(self._state)], new)
-        with new.open("rb") as file:
-            os.fsync(file.fileno())
-        new.replace(path)
-        fsync_dir(path.parent)
+        write_atomically(path, msgspec.json.encode(self._state), make_dir=True)

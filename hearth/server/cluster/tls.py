@@ -195,7 +195,7 @@ class NodeTls:
         for name in SHARED_FILES:
             path = self._data / name
             if name in files and read_or_empty(path) != files[name]:
-                write_atomically(path, files[name])
+                write_atomically(path, files[name], make_dir=True)
         if FAILURE_FILE not in files:
             (self._data / FAILURE_FILE).unlink(missing_ok=True)
 

@@ -107,7 +107,7 @@ def _save(path: Path, status: NetworkStatus) -> None:
         if status == NetworkStatus():
             path.unlink(missing_ok=True)
         elif status != read_network_status(path):
-            write_atomically(path, msgspec.json.encode(status))
+            write_atomically(path, msgspec.json.encode(status), make_dir=True)
     except OSError as error:
         logger.warning("network status not saved reason=%s", error)
 

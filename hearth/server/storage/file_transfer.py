@@ -4,6 +4,7 @@ import asyncio
 import logging
 import time
 from contextlib import AsyncExitStack
+from itertools import count
 from typing import TYPE_CHECKING
 
 from hearth.actions.messages.files.direct_uploads import ingest_upload
@@ -11,6 +12,7 @@ from hearth.actions.operator.alerts import clear_alert, raise_alert
 from hearth.config import Config
 from hearth.core.errors import ApiError
 from hearth.core.ports.errors import StorageError
+from hearth.core.retry import backoff_s
 from hearth.server.storage.files import get_bucket_location
 from hearth.store.files.bucket import S3Bucket
 from hearth.store.files.bucket_claim import (
@@ -47,8 +49,9 @@ MIN_RETRY_DELAY_S, MAX_RETRY_DELAY_S = 1.0, 60.0
 
 async def finish_file_transfer(runtime: "Runtime", config: Config, previous: str) -> None:
     """Copy the remaining files from `previous` to the configured backend, with retries."""
-    files, delay_s = config.storage.files, MIN_RETRY_DELAY_S
-    while True:
+    files = config.storage.files
+    for attempt in count():
+        delay_s = backoff_s(attempt, MIN_RETRY_DELAY_S, MAX_RETRY_DELAY_S)
         try:
             # Backups and garbage collection support only one backend, so they wait.
             async with runtime.files.gc_lock:
@@ -60,7 +63,6 @@ async def finish_file_transfer(runtime: "Runtime", config: Config, previous: str
             remedy = "Keep both backends, and see the log for the reason. Hearth keeps trying."
             await raise_alert(runtime, ALERT_KEY, text, remedy)
         await asyncio.sleep(delay_s)
-        delay_s = min(2 * delay_s, MAX_RETRY_DELAY_S)
     await clear_alert(runtime, ALERT_KEY)
 
 

@@ -9,6 +9,7 @@ from math import inf
 from typing import TypeVar
 
 from hearth.core.ports.errors import StorageUnreachableError
+from hearth.core.retry import backoff_s
 
 T = TypeVar("T")
 
@@ -26,7 +27,7 @@ _LOG_INTERVAL_S = 60.0
 
 async def connect_with_retry(connect: Callable[[], Awaitable[T]]) -> T:
     """Call `connect`, retrying with backoff on `StorageUnreachableError`."""
-    delay_s, reason = MIN_RETRY_DELAY_S, ""
+    failures, reason = 0, ""
     while True:
         try:
             return await connect()
@@ -34,8 +35,8 @@ async def connect_with_retry(connect: Callable[[], Awaitable[T]]) -> T:
             if str(error) != reason:
                 reason = str(error)
                 _log_wait(error)
-        await asyncio.sleep(delay_s)
-        delay_s = min(2 * delay_s, MAX_RETRY_DELAY_S)
+        await asyncio.sleep(backoff_s(failures, MIN_RETRY_DELAY_S, MAX_RETRY_DELAY_S))
+        failures += 1
 
 
 async def enter_with_retry(
@@ -50,7 +51,7 @@ async def enter_with_retry(
     Return None once `stop` is set. After `timeout_s`, raise the last error.
     """
     deadline = time.monotonic() + timeout_s
-    delay_s, logged_at, reason = MIN_RETRY_DELAY_S, 0.0, ""
+    failures, logged_at, reason = 0, 0.0, ""
     while not stop.is_set():
         try:
             value = await stack.enter_async_context(open_context())
@@ -61,9 +62,10 @@ async def enter_with_retry(
             if str(error) != reason or time.monotonic() > logged_at + _LOG_INTERVAL_S:
                 reason, logged_at = str(error), time.monotonic()
                 _log_wait(error)
+            delay_s = backoff_s(failures, MIN_RETRY_DELAY_S, MAX_RETRY_DELAY_S)
             with suppress(TimeoutError):
                 await asyncio.wait_for(stop.wait(), delay_s)
-            delay_s = min(2 * delay_s, MAX_RETRY_DELAY_S)
+            failures += 1
         else:
             if reason:
                 logger.info("storage servers available again")

@@ -182,7 +182,7 @@ class AcmeIssuer:
         except ValueError:
             # A new account is as good as the lost one.
             key = x509_util.generate_key()
-            write_atomically(file, x509_util.key_pem(key))
+            write_atomically(file, x509_util.key_pem(key), make_dir=True)
             return key, trust
 
 

@@ -221,6 +221,7 @@ class CertificateRenewer:
                 write_atomically,
                 self._data / ISSUED_CERT_FILE,
                 _add_checksum(self._header + chain + key),
+                make_dir=True,
             )
         except IssuanceError as error:
             await self._fail(error)
@@ -251,7 +252,10 @@ class CertificateRenewer:
         )
         with suppress(OSError):
             await asyncio.to_thread(
-                write_atomically, self._data / FAILURE_FILE, msgspec.json.encode(failure)
+                write_atomically,
+                self._data / FAILURE_FILE,
+                msgspec.json.encode(failure),
+                make_dir=True,
             )
         self.failure, self._retry_at = failure, self._now() + delay_s
         logger.warning("no new certificate retry_s=%d reason=%s", delay_s, error)

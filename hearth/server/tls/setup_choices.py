@@ -275,7 +275,9 @@ def store_choice(config: Config, values: ConfigValues) -> None:
     for section, table in values.items():
         # These strings and lists have the same syntax in TOML and JSON.
         lines += [f"[{section}]", *(f"{key} = {json.dumps(table[key])}" for key in table), ""]
-    write_atomically(config.server.data / SETUP_CHOICE_FILE, "\n".join(lines).encode())
+    write_atomically(
+        config.server.data / SETUP_CHOICE_FILE, "\n".join(lines).encode(), make_dir=True
+    )
 
 
 def infer_choice(config: Config) -> tuple[SetupMode, str] | None:

@@ -22,9 +22,9 @@ from hearth.core.guilds.channels import ChannelType
 from hearth.core.imports.bridge.models import CONSENT_EXPIRY_MARKER
 from hearth.core.users.auth.models import ACTIVE, DELETED, DISABLED, RECOVERY_KEY_KIND
 from hearth.store.backups.carry_over import store_alert, tolerate_corruption
-from hearth.store.filesystem import write_durably
 from hearth.store.messages.tables import message_key
 from hearth.store.metadata.schema import TABLES
+from hearth.util.atomic_write import write_atomically
 
 logger = logging.getLogger(__name__)
 
@@ -253,7 +253,7 @@ def record_gap(data: Path, since: float, *earlier: Path) -> None:
     """Note that `data` lacks what happened from a Unix time until now, and what `earlier` lack."""
     gaps = {(since, time.time()), *(gap for each in (data, *earlier) for gap in _read_gaps(each))}
     with suppress(OSError):  # A full disk must not block a restore.
-        write_durably(data / GAPS_FILE, msgspec.json.encode(sorted(gaps)))
+        write_atomically(data / GAPS_FILE, msgspec.json.encode(sorted(gaps)))
 
 
 def descends_from(data: Path, wall: float) -> bool:

@@ -12,9 +12,10 @@ from typing import Protocol, TypeVar
 
 from hearth.store.backups.errors import RepositoryError
 from hearth.store.files.bucket import BucketError, S3Bucket
-from hearth.store.filesystem import CHUNK_BYTES, FileCopier, fsync_dir, read_chunks
+from hearth.store.filesystem import CHUNK_BYTES, FileCopier, read_chunks
 from hearth.store.free_space import NO_SPACE_ERRNOS, disk_full_error, free_bytes
 from hearth.store.retry import Retrier
+from hearth.util.atomic_write import fsync_dir
 
 T = TypeVar("T")
 

@@ -27,7 +27,8 @@ from hearth.core.backups.manifest import (
     FileDigest,
 )
 from hearth.core.backups.retention import BackupRecord, parse_backup_number
-from hearth.store.filesystem import read_or_empty, write_durably
+from hearth.store.filesystem import read_or_empty
+from hearth.util.atomic_write import write_atomically
 
 UNFINISHED_SUFFIX = ".part"
 
@@ -104,7 +105,7 @@ def choose_local_name(records: list[BackupRecord], today: date) -> str:
 def save_test_result(data: Path, name: str, tested_at: datetime, faults: tuple[str, ...]) -> None:
     """Record the test restore of a local backup."""
     content = msgspec.json.encode(LocalTestResult(tested_at, faults))
-    write_durably(get_local_path(data, name) / _TEST_FILE, content)
+    write_atomically(get_local_path(data, name) / _TEST_FILE, content)
 
 
 def choose_scratch_path(data: Path) -> Path:

@@ -59,7 +59,7 @@ from hearth.store.backups.messages import (
     replace_messages,
 )
 from hearth.store.files.scrub import Scrubber
-from hearth.store.filesystem import CHUNK_BYTES, DAMAGE_ERRNOS, FileCopier, digest_file, fsync_dir
+from hearth.store.filesystem import CHUNK_BYTES, DAMAGE_ERRNOS, FileCopier, digest_file
 from hearth.store.free_space import disk_full_error
 from hearth.store.messages.log import LmdbLog
 from hearth.store.messages.snapshot import LogSnapshot
@@ -69,6 +69,7 @@ from hearth.store.sql.sqlite import SqliteConnection
 from hearth.store.suspicion import report_suspicion
 from hearth.store.transfer.file_state import is_transferring
 from hearth.store.upgrades.metadata import Schema, known_schema
+from hearth.util.atomic_write import TEMP_SUFFIX, fsync_dir
 
 if TYPE_CHECKING:
     from hearth.store.cassandra.log import CassandraLog
@@ -322,7 +323,7 @@ class OnlineBackupWriter:
             KEY_FILE: is_key_intact(path),
         }
         for file in sorted(self._data.glob("tls/*")):
-            if file.is_file():
+            if file.is_file() and file.suffix != TEMP_SUFFIX:
                 (path / "tls").mkdir(mode=0o700, exist_ok=True)
                 files[f"tls/{file.name}"] = copier.copy(file, path / "tls" / file.name)
         # Nothing changes this copy, so SQLite needs no files next to it.

@@ -24,6 +24,7 @@ from msgspec.structs import replace
 
 from hearth.core.backups.retention import RECORD_FORMAT, BackupRecord, parse_backup_number
 from hearth.core.backups.takeover import TAKEOVER_REMEDIES
+from hearth.core.batches import batched
 from hearth.core.operator.stamps import Stamp, StampHistory, Standing, get_standing, next_stamp
 from hearth.store.backups.destinations import BackupDestination
 from hearth.store.backups.errors import RepositoryError
@@ -311,11 +312,9 @@ class BackupRepository:
         return faults
 
     async def _delete(self, keys: list[str]) -> None:
-        for start in range(0, len(keys), _DELETE_BATCH_SIZE):
+        for batch in batched(keys, _DELETE_BATCH_SIZE):
             await self.require_claim()
-            await run_concurrently(
-                keys[start : start + _DELETE_BATCH_SIZE], self.destination.delete
-            )
+            await run_concurrently(batch, self.destination.delete)
 
 
 def _file_sizes(sizes: dict[str, int]) -> dict[str, int]:

@@ -62,10 +62,8 @@ from hearth.store.files.scrub import Scrubber
 from hearth.store.filesystem import (
     FileCopier,
     digest_file,
-    fsync_dir,
     make_private_dirs,
     read_surviving_chunks,
-    write_durably,
 )
 from hearth.store.free_space import disk_full_error, free_bytes
 from hearth.store.metadata.backends import load_into_postgres
@@ -73,6 +71,7 @@ from hearth.store.sql.migrate import load_migrations
 from hearth.store.suspicion import SUSPICION_FILE
 from hearth.store.upgrades.keyspace import keyspace_at
 from hearth.store.upgrades.metadata import StoredMetadata
+from hearth.util.atomic_write import fsync_dir, write_atomically
 
 _ALLOWED_FILES = re.compile(
     f"{re.escape(METADATA_FILE)}|{re.escape(MESSAGES_FILE)}|{KEY_FILE}|{re.escape(BLOB_LIST_FILE)}|tls/[^/]+"
@@ -259,7 +258,7 @@ def finalize_restore(
             " `hearth move`."
         )
     else:  # The first start must not trust the stores.
-        write_durably(stage / SUSPICION_FILE, b"restored with damage\n")
+        write_atomically(stage / SUSPICION_FILE, b"restored with damage\n")
     if read_bucket_claim(stage) is None:
         write_marker(stage / BLOBS_DIR)
     _keep_write_offs(stage, manifest)

@@ -38,19 +38,14 @@ from hearth.store.backups.choices import find_fork, keep_choices, keep_revocatio
 from hearth.store.backups.edits import keep_edits
 from hearth.store.backups.restrictions import keep_restrictions
 from hearth.store.data_directory import PLAN_FILE, RESTORE_DIR
-from hearth.store.filesystem import (
-    fsync_dir,
-    make_private_dirs,
-    read_or_empty,
-    sync_filesystem,
-    write_durably,
-)
+from hearth.store.filesystem import make_private_dirs, read_or_empty, sync_filesystem
 from hearth.store.upgrades.snapshot import (
     ROLLED_BACK_PREFIX,
     SNAPSHOT_DIR,
     UPGRADES_DIR,
     delete_derived_data,
 )
+from hearth.util.atomic_write import fsync_dir, write_atomically
 
 logger = logging.getLogger(__name__)
 
@@ -114,7 +109,7 @@ def read_plan(path: Path) -> RecoveryPlan | None:
 def save_plan(path: Path, plan: RecoveryPlan) -> None:
     """Write a plan durably."""
     make_private_dirs(path.parent)
-    write_durably(path, msgspec.json.encode(plan))
+    write_atomically(path, msgspec.json.encode(plan))
 
 
 def discard_staged(data: Path) -> None:

@@ -6,6 +6,7 @@ from contextlib import suppress
 from functools import partial
 from typing import Any
 
+from hearth.core.batches import batched
 from hearth.core.cluster.partitions import partition_of
 from hearth.core.ports.broker import OnEntry, Position, Topic
 from hearth.core.ports.errors import StorageOpenError
@@ -52,9 +53,9 @@ class ValkeySubscription:
 
     async def subscribe(self, topics: Sequence[Topic]) -> list[Position]:
         positions: dict[Topic, Position] = {}
-        for start in range(0, len(topics), _TOPICS_PER_REQUEST):
+        for batch in batched(topics, _TOPICS_PER_REQUEST):
             by_host: dict[ValkeyHost, dict[bytes, Topic]] = {}
-            for topic in topics[start : start + _TOPICS_PER_REQUEST]:
+            for topic in batch:
                 channel = self._keys.stream(topic)
                 by_host.setdefault(await self._client.host_of(channel), {})[channel] = topic
             requests = [

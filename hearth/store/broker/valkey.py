@@ -4,6 +4,7 @@ import math
 import secrets
 from collections.abc import Callable, Iterable, Mapping, Sequence
 
+from hearth.core.batches import batched
 from hearth.core.cluster.partitions import partition_of
 from hearth.core.ports.broker import (
     POSITION_TTL_S,
@@ -62,8 +63,7 @@ class ValkeyBroker:
 
     async def positions(self, topics: Sequence[Topic]) -> list[Position]:
         positions: list[Position] = []
-        for start in range(0, len(topics), _TOPICS_PER_REQUEST):
-            batch = topics[start : start + _TOPICS_PER_REQUEST]
+        for batch in batched(topics, _TOPICS_PER_REQUEST):
             positions += await self._read_positions(batch, self._client.execute)
         return positions
 

@@ -14,6 +14,7 @@ from msgspec.structs import replace
 from redis.crc import REDIS_CLUSTER_HASH_SLOTS, key_slot
 from redis.exceptions import MovedError, NoScriptError, ResponseError
 
+from hearth.core.batches import batched
 from hearth.core.ports.errors import (
     StorageOpenError,
     StorageUnavailableError,
@@ -76,9 +77,9 @@ class ValkeyClient:
         With `script`, each command is the number of keys, the keys, and the arguments.
         """
         replies: list[Any] = []
-        for start in range(0, len(commands), _PIPELINE_SIZE):
+        for batch in batched(commands, _PIPELINE_SIZE):
             with self.reporting():
-                replies += await self._execute(commands[start : start + _PIPELINE_SIZE], script)
+                replies += await self._execute(batch, script)
             self._health.succeeded()
         return replies
 

@@ -8,7 +8,6 @@ A writer's ID is its lease holder's, or outside a cluster, the negative of a new
 """
 
 import asyncio
-import os
 import re
 import secrets
 from collections import defaultdict
@@ -18,11 +17,12 @@ from pathlib import Path
 
 from msgspec import Struct
 
+from hearth.core.batches import batched
 from hearth.core.cluster.partitions import PARTITIONS
 from hearth.core.ids import MAX_ID
 from hearth.core.ports.errors import StorageOpenError, StorageUnavailableError, SupersededDataError
 from hearth.store.cassandra.connection import SCHEMA_TIMEOUT_S, CassandraConnection
-from hearth.store.cassandra.mutations import in_lists, write_mutations
+from hearth.store.cassandra.mutations import write_mutations
 from hearth.store.cassandra.session import CassandraSession, Rows
 from hearth.store.cassandra.tables import (
     EPOCH_BITS,
@@ -36,6 +36,7 @@ from hearth.store.cassandra.tables import (
     encode_value,
 )
 from hearth.store.filesystem import read_or_empty
+from hearth.util.atomic_write import write_atomically
 
 _MAX_ATTEMPTS = 5
 """Attempts to acquire a new epoch."""
@@ -80,7 +81,7 @@ async def read_partitions(
         with suppress(StorageUnavailableError):
             return _decode_rows(await session.select(_PARTITIONS), partitions)
     rows: Rows = []
-    for some in in_lists([*partitions], _PARTITIONS_PER_REQUEST):
+    for some in batched([*partitions], _PARTITIONS_PER_REQUEST):
         rows += await session.select(_PARTITIONS + " WHERE part IN ?", some)
     return _decode_rows(rows, partitions)
 
@@ -153,7 +154,7 @@ async def set_writer(
     writes = [
         (_SET_WRITER, (timestamp, writer, some))
         for timestamp, partitions in by_timestamp.items()
-        for some in in_lists(partitions, _PARTITIONS_PER_REQUEST)
+        for some in batched(partitions, _PARTITIONS_PER_REQUEST)
     ]
     for write in writes:
         await session.write(write)
@@ -240,13 +241,7 @@ class StartupHistory:
         id = secrets.token_hex(8)
         others = [entry for entry in self._read() if entry != last][2 - _HISTORY_SIZE :]
         starts = [*others, id] if last is None else [last, *others, id]
-        new = self._path.with_name(f"{self._path.name}.new")
-        descriptor = os.open(new, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
-        with os.fdopen(descriptor, "w") as file:
-            file.write("".join(f"{start}\n" for start in starts))
-            file.flush()
-            os.fsync(descriptor)
-        new.replace(self._path)
+        write_atomically(self._path, "".join(f"{start}\n" for start in starts).encode())
         return id
 
     def _read(self) -> list[str]:

@@ -12,8 +12,8 @@ from hearth.core.ports.errors import StorageOpenError, StorageUnavailableError
 from hearth.store.cassandra.connection import CassandraConnection
 from hearth.store.cassandra.write_ahead import WriteAheadLog
 from hearth.store.data_directory import REFUSED_FILE
-from hearth.store.filesystem import write_durably
 from hearth.store.location import identify_instance
+from hearth.util.atomic_write import write_atomically
 
 HEARTBEAT_INTERVAL_S = 1.0
 
@@ -77,7 +77,7 @@ def require_no_other_server(
                 " If the database has moved, restart them. Otherwise, use a separate keyspace."
             )
         with suppress(OSError):
-            write_durably(refused, b"")
+            write_atomically(refused, b"")
     # A node has no offline commands.
     remedy = f"delete {refused}" if is_node else "run `hearth admin confirm-data` here"
     raise StorageOpenError(

@@ -1,9 +1,10 @@
 """Packs mutations into few requests, because a request costs more than ten statements."""
 
 import asyncio
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from typing import Any, TypeVar
 
+from hearth.core.batches import batched
 from hearth.core.messages.log import STEP_NONCE_PREFIX
 from hearth.store.cassandra.session import CassandraSession, Statement
 from hearth.store.cassandra.tables import MAX_IN_VALUES, STEP_NONCE_WRITE, WRITES, Mutation, Write
@@ -73,6 +74,6 @@ def _group_by_partition(mutations: Iterable[Mutation]) -> Iterator[tuple[list[St
     yield from groups.values()
 
 
-def in_lists(values: Sequence[T], size: int = MAX_IN_VALUES) -> list[list[T]]:
+def in_lists(values: Iterable[T]) -> Iterator[list[T]]:
     """Split values into lists that fit an IN restriction."""
-    return [[*values[i : i + size]] for i in range(0, len(values), size)]
+    return batched(values, MAX_IN_VALUES)

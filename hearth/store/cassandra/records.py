@@ -7,12 +7,12 @@ from itertools import product
 
 from msgspec import Struct, field
 
+from hearth.core.batches import batched
 from hearth.core.caches import ByteCache
 from hearth.core.ids import MAX_ID
 from hearth.core.messages.log_rules import Tally
 from hearth.core.messages.record import CorruptRecordError, verify_checksum
 from hearth.store.cassandra.heads import Head, next_version
-from hearth.store.cassandra.mutations import in_lists
 from hearth.store.cassandra.queries import Queries
 from hearth.store.cassandra.tables import BUCKET_BITS, MAX_PAGE_IN_VALUES, decode_tallies
 from hearth.store.messages.tables import message_key
@@ -75,7 +75,7 @@ class Records:
                 missing.add(id)
         if missing and head.channel_id <= MAX_ID:
             reads = (
-                self._read(head, some) for some in in_lists(sorted(missing), MAX_PAGE_IN_VALUES)
+                self._read(head, some) for some in batched(sorted(missing), MAX_PAGE_IN_VALUES)
             )
             for messages in await asyncio.gather(*reads):
                 found |= messages
@@ -108,7 +108,7 @@ class Records:
         """Return the existing combinations. Pass either one name or one user."""
         if not ids:
             return []
-        split = (in_lists([*values], MAX_PAGE_IN_VALUES) for values in (ids, names, user_ids))
+        split = (batched([*values], MAX_PAGE_IN_VALUES) for values in (ids, names, user_ids))
         reads = (
             self._queries.select(_MARKS, head.channel_id, *lists, version=head.version)
             for lists in product(*split)

@@ -32,13 +32,14 @@ from hearth.store.cassandra.stamp import has_current_stamp, read_stamp_history
 from hearth.store.cassandra.tables import FORMAT
 from hearth.store.cassandra.url import parse_cassandra_url
 from hearth.store.data_directory import CASSANDRA_ID_FILE, POSTGRES_ID_FILE, delete_search_index
-from hearth.store.filesystem import FileCopier, fsync_dir, write_durably
+from hearth.store.filesystem import FileCopier
 from hearth.store.free_space import translate_lmdb_error
 from hearth.store.location import has_moved
 from hearth.store.messages.backend import MESSAGES_DIR, STARTS_FILE, read_keyspace_id
 from hearth.store.messages.files import delete_log, install_log
 from hearth.store.sql.database import SqlConnection
 from hearth.store.transfer.stamps import has_doubt
+from hearth.util.atomic_write import fsync_dir, write_atomically
 
 LEDGER_DIR, NEW_LOG_DIR = "messages.ledger", "messages.new"
 
@@ -216,7 +217,7 @@ class StoredKeyspace:
         self._save_id(id)
 
     def _save_id(self, id: str) -> None:
-        write_durably(self._data / CASSANDRA_ID_FILE, f"{id}\n".encode())
+        write_atomically(self._data / CASSANDRA_ID_FILE, f"{id}\n".encode())
 
     def _delete_local_files(self) -> None:
         delete_search_index(self._data)  # It follows the log's journal.

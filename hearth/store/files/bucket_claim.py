@@ -16,8 +16,9 @@ from msgspec import Struct
 
 from hearth.core.backups.manifest import BLOBS_DIR
 from hearth.core.operator.stamps import FOREIGN_STAMP, Stamp
-from hearth.store.filesystem import fsync_dir, read_or_empty, write_durably
+from hearth.store.filesystem import read_or_empty
 from hearth.store.transfer.file_state import is_transferring
+from hearth.util.atomic_write import fsync_dir, write_atomically
 
 if TYPE_CHECKING:
     from hearth.store.files.bucket import S3Bucket
@@ -73,7 +74,7 @@ def save_bucket_claim(data: Path, claim: BucketClaim) -> None:
 
 def _write(data: Path, name: str, claim: BucketClaim) -> None:
     (data / BUCKET_STATE_DIR).mkdir(mode=0o700, exist_ok=True)
-    write_durably(data / BUCKET_STATE_DIR / name, msgspec.json.encode(claim))
+    write_atomically(data / BUCKET_STATE_DIR / name, msgspec.json.encode(claim))
 
 
 def delete_bucket_claims(data: Path) -> None:

@@ -26,8 +26,8 @@ from hearth.store.files.scrub import (
     ScrubStoppedError,
     find_referenced,
 )
-from hearth.store.filesystem import fsync_dir
 from hearth.store.free_space import NO_SPACE_ERRNOS, disk_full_error, require_file_space
+from hearth.util.atomic_write import fsync_dir
 
 T = TypeVar("T")
 

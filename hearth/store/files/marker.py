@@ -6,7 +6,8 @@ from pathlib import Path
 from hearth.core.backups.manifest import BLOBS_DIR
 from hearth.core.ports.errors import StorageError, StorageOpenError
 from hearth.store.files.scrub import Scrubber
-from hearth.store.filesystem import make_private_dirs, write_durably
+from hearth.store.filesystem import make_private_dirs
+from hearth.util.atomic_write import write_atomically
 
 MARKER_FILE = "hearth-files"
 """Exists in `blobs/`, and so goes missing with its disk."""
@@ -32,7 +33,7 @@ def write_marker(blobs: Path) -> None:
     """Declare that a directory is the one for uploaded files."""
     if not is_marked(blobs):
         make_private_dirs(blobs)
-        write_durably(blobs / MARKER_FILE, b"Hearth stores files only where this file exists.\n")
+        write_atomically(blobs / MARKER_FILE, b"Hearth stores files only where this file exists.\n")
 
 
 def require_blobs(data: Path, sample: Sequence[bytes]) -> None:
@@ -56,7 +57,7 @@ def adopt_blobs(data: Path, sample: Sequence[bytes]) -> None:
     require_blobs(data, sample)
     write_marker(data / BLOBS_DIR)
     if not (data / EXPECTED_FILE).exists():
-        write_durably(data / EXPECTED_FILE, b"")
+        write_atomically(data / EXPECTED_FILE, b"")
 
 
 def missing_disk_error(blobs: Path) -> StorageError:

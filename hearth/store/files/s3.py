@@ -15,6 +15,7 @@ from collections.abc import AsyncGenerator, AsyncIterable, AsyncIterator, Awaita
 from contextlib import asynccontextmanager, suppress
 from pathlib import Path
 
+from hearth.core.batches import batched
 from hearth.core.caches import BoundedDict
 from hearth.core.messages.files.blobs import CHUNK_BYTES, Blob, BlobNotFoundError, BlobTooLargeError
 from hearth.core.ports.errors import StorageUnavailableError
@@ -290,10 +291,8 @@ class S3BlobStore:
         for folder in HASH_PREFIXES:
             sizes = await self._find_missing(folder, listing.sizes)
             files = [(bytes.fromhex(name), size) for name, size in sizes.items()]
-            for at in range(0, len(files), SCRUB_CONCURRENCY):
-                await asyncio.gather(
-                    *(self._verify(*file) for file in files[at : at + SCRUB_CONCURRENCY])
-                )
+            for batch in batched(files, SCRUB_CONCURRENCY):
+                await asyncio.gather(*(self._verify(*file) for file in batch))
 
     async def verify_batch(self) -> None:
         """Look for missing files. Content integrity is left to the S3 server."""

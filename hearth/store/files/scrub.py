@@ -18,6 +18,8 @@ from typing import Annotated
 import msgspec
 from msgspec import Struct
 
+from hearth.util.atomic_write import write_atomically
+
 logger = logging.getLogger(__name__)
 
 HASH_PREFIXES = tuple(f"{number:02x}" for number in range(256))
@@ -180,13 +182,9 @@ class Scrubber:
         self._stopped.set()
 
     def _save(self) -> None:
-        new = self.path / f"{STATE_FILE}.new"
+        content = msgspec.json.encode(self._state, order="sorted")
         try:
-            with os.fdopen(
-                os.open(new, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "wb"
-            ) as file:
-                file.write(msgspec.json.encode(self._state, order="sorted"))
-            new.replace(self.path / STATE_FILE)
+            write_atomically(self.path / STATE_FILE, content)
         except OSError as error:
             # Harmless: the files will be scrubbed again.
             logger.warning("%s not written reason=%s", STATE_FILE, error.strerror)

@@ -4,9 +4,10 @@ import shutil
 from contextlib import suppress
 from pathlib import Path
 
-from hearth.store.filesystem import fsync_dir, sync_filesystem
+from hearth.store.filesystem import sync_filesystem
 from hearth.store.messages.swap import DATA_FILE, LOCK_FILE, remove_stage
 from hearth.store.messages.tombstones import TOMBSTONES_FILE
+from hearth.util.atomic_write import fsync_dir
 
 
 def install_log(new: Path, path: Path) -> None:

@@ -13,7 +13,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from hearth.core.ports.errors import StorageOpenError
-from hearth.store.filesystem import fsync_dir
+from hearth.util.atomic_write import fsync_dir
 
 DATA_FILE, LOCK_FILE, STAGING_DIR = "data.mdb", "lock.mdb", "compacting"
 

@@ -16,8 +16,9 @@ from zlib import crc32
 
 from hearth.core.messages.log import REMOVALS, EntryKind, JournalRow, LogEntry
 from hearth.core.messages.record import CorruptRecordError, decode_record
-from hearth.store.filesystem import read_or_empty, write_durably
+from hearth.store.filesystem import read_or_empty
 from hearth.store.messages.marks import mark_prefix
+from hearth.util.atomic_write import write_atomically
 
 logger = logging.getLogger(__name__)
 
@@ -169,7 +170,7 @@ class TombstoneWriter:
             return
         try:
             kept = self._path.read_bytes()[self._size - MAX_FILE_BYTES // 2 : self._size]
-            write_durably(self._path, kept)
+            write_atomically(self._path, kept)
         except OSError as error:
             logger.warning("tombstones not trimmed reason=%s", error.strerror)
         else:

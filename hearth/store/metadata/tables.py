@@ -1,7 +1,7 @@
 """Conversion between Structs and rows of SQL tables, derived from the fields of each Struct."""
 
 from collections import defaultdict
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from functools import cache, cached_property
 from itertools import chain
 from types import CodeType, UnionType
@@ -10,6 +10,7 @@ from typing import Any, Generic, TypeVar, Union, get_args, get_origin, get_type_
 import msgspec
 from msgspec import Struct
 
+from hearth.core.batches import batched
 from hearth.store.sql.database import Deferred, SqlConnection, Value
 
 Stored = TypeVar("Stored", bound=Struct)
@@ -129,7 +130,7 @@ class Table(Generic[Stored]):
     def save(self, connection: SqlConnection, structs: Sequence[Struct]) -> None:
         """Upsert `structs`. For duplicate keys, the last one wins."""
         rows = {tuple([getattr(struct, name) for name in self.key]): struct for struct in structs}
-        for batch in _batches([self.to_row(row) for row in rows.values()]):
+        for batch in batched([self.to_row(row) for row in rows.values()], _BATCH_SIZE):
             connection.execute(
                 self._upsert(connection.placeholders, len(batch)), [*chain.from_iterable(batch)]
             )
@@ -137,7 +138,7 @@ class Table(Generic[Stored]):
     def insert(self, connection: SqlConnection, structs: Sequence[Struct]) -> None:
         """Insert `structs`. An existing key violates a constraint."""
         placeholders = [connection.placeholders[kind] for kind in self._column_types]
-        for batch in _batches([*map(self.to_row, structs)]):
+        for batch in batched([*map(self.to_row, structs)], _BATCH_SIZE):
             source = _values(placeholders, len(batch))
             connection.execute(
                 f"INSERT INTO {self.name} ({', '.join(self.columns)}) {source}",
@@ -155,7 +156,7 @@ class Table(Generic[Stored]):
         keys = [[getattr(struct, name) for name in self._delete_by] for struct in structs]
         # An IN with row values would be shorter, but SQLite scans the whole table for it.
         key = f"({' AND '.join(f'{name} = ?' for name in self._delete_by)})"
-        for batch in _batches(keys):
+        for batch in batched(keys, _BATCH_SIZE):
             where = " OR ".join([key] * len(batch))
             values = [*chain.from_iterable(batch)]
             connection.execute(f"DELETE FROM {self.name} WHERE {where}", values)  # noqa: S608
@@ -255,10 +256,6 @@ _BATCH_SIZE = 64
 sqlite3 releases the GIL for each statement, and reacquiring it next to a busy event loop can take
 milliseconds, so writes use few large statements.
 """
-
-
-def _batches(rows: list[list[Value]]) -> Iterator[list[list[Value]]]:
-    return (rows[i : i + _BATCH_SIZE] for i in range(0, len(rows), _BATCH_SIZE))
 
 
 def _values(placeholders: Sequence[str], rows: int) -> str:

@@ -15,7 +15,7 @@ from hearth.store.files.bucket_claim import (
     new_bucket_claim,
     save_bucket_claim,
 )
-from hearth.store.filesystem import read_or_empty, write_durably
+from hearth.store.filesystem import read_or_empty
 from hearth.store.repair.certificates import FILE_SETS, find_damaged_sets, is_intact_set
 from hearth.store.repair.identity import require_same_server, try_read
 from hearth.store.repair.originals import set_aside
@@ -24,6 +24,7 @@ from hearth.store.repair.uploads import Uploads, find_intact_copy
 from hearth.store.search.integrity import is_index_intact, list_index_files
 from hearth.store.secret_key import KEY_BYTES, SPARE_KEY_FILE, find_secret_key, read_fingerprint
 from hearth.store.upgrades.snapshot import SNAPSHOT_DIR
+from hearth.util.atomic_write import write_atomically
 from hearth.util.session_files import delete_session_files
 
 if TYPE_CHECKING:
@@ -157,4 +158,4 @@ class _FileRepair:
             return
         set_aside(path, self._originals / name)
         if content:
-            write_durably(path, content)
+            write_atomically(path, content)

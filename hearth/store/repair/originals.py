@@ -6,12 +6,8 @@ import time
 from itertools import count
 from pathlib import Path
 
-from hearth.store.filesystem import (
-    FileCopier,
-    fsync_dir,
-    make_private_dirs,
-    read_surviving_chunks,
-)
+from hearth.store.filesystem import FileCopier, make_private_dirs, read_surviving_chunks
+from hearth.util.atomic_write import fsync_dir
 
 ORIGINALS_DIR = "damaged"
 

@@ -9,11 +9,12 @@ from pathlib import Path
 from hearth.core.backups.manifest import KEY_FILE, MESSAGES_FILE, METADATA_FILE
 from hearth.core.ports.errors import StorageOpenError
 from hearth.store.data_directory import CASSANDRA_ID_FILE, POSTGRES_ID_FILE
-from hearth.store.filesystem import read_or_empty, write_durably
+from hearth.store.filesystem import read_or_empty
 from hearth.store.messages.backend import STARTS_FILE, require_driver
 from hearth.store.repair.report import RepairReport
 from hearth.store.secret_key import get_fingerprint, read_fingerprint
 from hearth.store.upgrades.metadata import StoredMetadata
+from hearth.util.atomic_write import write_atomically
 
 
 def repair_storage_ids(
@@ -37,7 +38,7 @@ def repair_storage_ids(
         verb = "can be replaced" if dry_run else "was replaced"
         report.lines.append(f"The damaged or missing {name} {verb}.")
         if not dry_run:
-            write_durably(data / name, f"{id}\n".encode())
+            write_atomically(data / name, f"{id}\n".encode())
     return report
 
 

@@ -16,7 +16,7 @@ from hearth.store.files.bucket import BucketListing, blob_key
 from hearth.store.files.bucket_claim import BUCKET_STATE_DIR
 from hearth.store.files.marker import EXPECTED_FILE, write_marker
 from hearth.store.files.scrub import HASH_PREFIXES, Scrubber, is_intact
-from hearth.store.filesystem import FileCopier, fsync_dir, make_private_dirs
+from hearth.store.filesystem import FileCopier, make_private_dirs
 from hearth.store.metadata.queries.assets import BLOB_COLUMNS
 from hearth.store.repair.identity import try_read
 from hearth.store.repair.originals import set_aside
@@ -24,6 +24,7 @@ from hearth.store.retry import Retrier
 from hearth.store.sql.database import SqlConnection
 from hearth.store.sql.sqlite import SqliteConnection
 from hearth.store.transfer.file_state import is_transferring
+from hearth.util.atomic_write import fsync_dir
 
 if TYPE_CHECKING:
     from hearth.store.files.bucket import S3Bucket

@@ -21,6 +21,7 @@ import msgspec
 from msgspec.structs import replace
 
 from hearth.core.messages.search.index import SearchDocument
+from hearth.core.retry import backoff_s
 from hearth.store.filesystem import sync_filesystem
 from hearth.store.search.tables import IndexChange, apply
 from hearth.store.sql.database import SqlConnection
@@ -84,7 +85,7 @@ class BulkWriter:
         self._is_flushing = False
         """Whether the process still works on the files after a commit."""
         self._used_at = self._backoff_until = 0.0
-        self._backoff_s = 0.0
+        self._failures = 0
         """The last backoff, or 0 after a success."""
         self._last_cpu_sample = 0.0, 0.0
         """The time and value of the last `cpu_idle_s` sample."""
@@ -92,7 +93,7 @@ class BulkWriter:
     async def put(self, change: IndexChange) -> bool:
         """Commit a change. If this returns False, the caller must write the change itself."""
         await self.wait_idle()
-        if self._backoff_s and not self._can_retry():
+        if self._failures and not self._can_retry():
             return False
         if self._process is None:
             try:
@@ -116,7 +117,7 @@ class BulkWriter:
         """Wait until other writers may proceed, and stop the subprocess if it has been idle."""
         if self._is_flushing:
             if await self._wait_for_step():
-                self._backoff_s = 0.0
+                self._failures = 0
             self._is_flushing = False
         if time.monotonic() > self._used_at + IDLE_TIMEOUT_S:
             await self.close()
@@ -166,8 +167,9 @@ class BulkWriter:
 
     def _back_off(self, error: Exception) -> None:
         logger.info("falling back to in-process search indexing reason=%s", type(error).__name__)
-        self._backoff_s = min(2 * self._backoff_s or INITIAL_BACKOFF_S, MAX_BACKOFF_S)
-        self._backoff_until = time.monotonic() + self._backoff_s
+        delay_s = backoff_s(self._failures, INITIAL_BACKOFF_S, MAX_BACKOFF_S)
+        self._failures += 1
+        self._backoff_until = time.monotonic() + delay_s
         self._last_cpu_sample = time.monotonic(), cpu_idle_s()
 
     def _can_retry(self) -> bool:

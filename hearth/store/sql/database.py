@@ -14,9 +14,9 @@ from pathlib import Path
 from queue import SimpleQueue
 from typing import Any, NamedTuple, Protocol, TypeVar
 
+from hearth.core.batches import batched
 from hearth.core.ports.errors import DatabaseUnavailableError
 from hearth.store.health import StoreHealth
-from hearth.util.batches import batches
 
 K = TypeVar("K")
 T = TypeVar("T")
@@ -449,7 +449,7 @@ class Database:
         if all_keys or self._free_threads > 0:
             pending_keys, self._pending_keys = self._pending_keys, {}
             for fn, pending in pending_keys.items():
-                reads += (_batch_read(loop, fn, keys) for keys in batches(pending, MAX_BATCH_KEYS))
+                reads += (_batch_read(loop, fn, keys) for keys in batched(pending, MAX_BATCH_KEYS))
         while self._long_keys and self._free_long_reads > 0:
             self._submit_long_read(loop)
         queries, self._pending_queries = self._pending_queries, []
@@ -586,8 +586,8 @@ class Database:
         if len(group) > 1:
             # Halving finds it sooner, but would wait for a timeout at each step.
             size = 1 if isinstance(error, DatabaseUnavailableError) else (len(group) + 1) // 2
-            for part in batches(group, size):
-                self._commit_group([*part])
+            for part in batched(group, size):
+                self._commit_group(part)
         elif isinstance(error, DeadlockError) and first.deadlocks < MAX_DEADLOCK_RETRIES:
             first.deadlocks += 1
             self._commit_group(group)

@@ -17,7 +17,7 @@ from psycopg.conninfo import conninfo_to_dict, make_conninfo
 from psycopg.types.numeric import Int8Dumper, IntLoader
 
 from hearth.core.ports.errors import DatabaseUnavailableError, StorageOpenError
-from hearth.core.retry import FailureKind
+from hearth.core.retry import FailureKind, backoff_s
 from hearth.store.sql.postgres_errors import classify
 from hearth.util.urls import ENCODING_HINT
 
@@ -460,7 +460,7 @@ class Reconnector:
 
     def _reconnect(self) -> None:
         """Retry until connected."""
-        delay_s = MIN_RETRY_DELAY_S
+        failures = 0
         while not self._closed.is_set():
             try:
                 raw = self._open()
@@ -476,8 +476,8 @@ class Reconnector:
                 logger.info("database reconnected outage_s=%.1f", time.monotonic() - self._lost_at)
                 self._use(raw)
                 return
-            self._closed.wait(delay_s)
-            delay_s = min(2 * delay_s, MAX_RETRY_DELAY_S)
+            self._closed.wait(backoff_s(failures, MIN_RETRY_DELAY_S, MAX_RETRY_DELAY_S))
+            failures += 1
 
     def _is_closed(self, raw: RawConnection) -> bool:
         """Return whether the server has closed an idle connection, without asking the server."""

@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import NamedTuple
 
+from hearth.core.batches import batched
 from hearth.core.ports.errors import DamagedMetadataError
 from hearth.store.filesystem import DAMAGE_ERRNOS
 
@@ -144,8 +145,7 @@ def _read_frames(
     frame_bytes = _FRAME.size + page_bytes
     starts = range(_HEADER.size, size - frame_bytes + 1, frame_bytes)
     batch_size = _BATCH_BYTES // frame_bytes
-    for first in range(0, len(starts), batch_size):
-        batch = starts[first : first + batch_size]
+    for batch in batched(starts, batch_size):
         content = reader.read(batch[0], len(batch) * frame_bytes)
         headers: list[tuple[int, int, bytes, bytes]] = []
         summed = bytearray()

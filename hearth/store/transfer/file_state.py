@@ -17,7 +17,8 @@ import msgspec
 from msgspec import Struct
 
 from hearth.core.ports.errors import StorageOpenError
-from hearth.store.filesystem import fsync_dir, read_or_empty, write_durably
+from hearth.store.filesystem import read_or_empty
+from hearth.util.atomic_write import fsync_dir, write_atomically
 
 DISK = "disk"
 
@@ -39,7 +40,7 @@ class FileTransfer(Struct, frozen=True):
 def prepare_transfer(data: Path, transfer: FileTransfer) -> None:
     """Allow the server to start with the transfer's target."""
     (data / _PREPARED_FILE).parent.mkdir(mode=0o700, exist_ok=True)
-    write_durably(data / _PREPARED_FILE, msgspec.json.encode(transfer))
+    write_atomically(data / _PREPARED_FILE, msgspec.json.encode(transfer))
 
 
 def get_prepared_transfer(data: Path) -> FileTransfer | None:

@@ -20,12 +20,13 @@ from hearth.store.cassandra.bulk.scan import last_rows, read_states, scan_journa
 from hearth.store.cassandra.stamp import has_current_stamp, read_stamp_history
 from hearth.store.cassandra.stored import LEDGER_DIR, StoredKeyspace
 from hearth.store.data_directory import CASSANDRA_ID_FILE
-from hearth.store.filesystem import FileCopier, fsync_dir, write_durably
+from hearth.store.filesystem import FileCopier
 from hearth.store.messages.backend import MESSAGES_DIR, read_keyspace_id
 from hearth.store.messages.gaps import has_unrepaired_gaps
 from hearth.store.messages.swap import DATA_FILE, lock_log_files
 from hearth.store.sql.database import SqlConnection
 from hearth.store.transfer.state import PRE_TRANSFER_DIR, TRANSFER_DIR
+from hearth.util.atomic_write import fsync_dir, write_atomically
 
 _LEDGER_BATCH_BYTES = 1 << 20
 """More than one batch adds to the ledger."""
@@ -103,7 +104,7 @@ class MessageTransfer:
         former = read_keyspace_id(self._data / PRE_TRANSFER_DIR)
         if not (id := read_keyspace_id(self._staging_dir)):
             id = former or secrets.token_hex(16)
-            write_durably(self._staging_dir / CASSANDRA_ID_FILE, f"{id}\n".encode())
+            write_atomically(self._staging_dir / CASSANDRA_ID_FILE, f"{id}\n".encode())
         with target.connect() as connection:
             state = open_state(connection)
             if current and state.get("id") == current:

@@ -14,12 +14,12 @@ from hearth.core.backups.manifest import METADATA_FILE
 from hearth.core.operator.stamps import database_stamps
 from hearth.core.ports.errors import StorageOpenError
 from hearth.store.data_directory import POSTGRES_ID_FILE
-from hearth.store.filesystem import write_durably
 from hearth.store.metadata.backends import import_postgres
 from hearth.store.sql.database import SqlConnection
 from hearth.store.sql.migrate import load_migrations
 from hearth.store.sql.sqlite import SqliteEngine
 from hearth.store.transfer.stamps import add_to_history, read_history
+from hearth.util.atomic_write import write_atomically
 
 if TYPE_CHECKING:
     from hearth.store.sql.postgres import PostgresEngine
@@ -45,7 +45,7 @@ def claim_target(new: Path, address: str, known: str, former: str, source: SqlCo
     """
     id_file = new / POSTGRES_ID_FILE
     if not id_file.exists():
-        write_durably(id_file, f"{former or secrets.token_hex(16)}\n".encode())
+        write_atomically(id_file, f"{former or secrets.token_hex(16)}\n".encode())
     id = _read_id(id_file)
     if known and _get_database_id(address) == known:
         raise StorageOpenError("Both config files specify the same PostgreSQL database.")

@@ -21,7 +21,8 @@ from msgspec import Struct
 
 from hearth.core.ports.errors import StorageOpenError
 from hearth.store.data_directory import CASSANDRA_ID_FILE, POSTGRES_ID_FILE, delete_search_index
-from hearth.store.filesystem import fsync_dir, read_or_empty, write_durably
+from hearth.store.filesystem import read_or_empty
+from hearth.util.atomic_write import fsync_dir, write_atomically
 
 TRANSFER_DIR = "move.part"
 PRE_TRANSFER_DIR = "before-move"
@@ -156,7 +157,7 @@ def save_plan(data: Path, plan: TransferPlan) -> None:
                 from hearth.store.transfer.files import reset_copy_state
 
                 reset_copy_state(work_dir)
-    write_durably(work_dir / _PLAN_FILE, msgspec.json.encode(plan))
+    write_atomically(work_dir / _PLAN_FILE, msgspec.json.encode(plan))
 
 
 def _delete(path: Path) -> None:
@@ -184,7 +185,7 @@ def switch_stores(data: Path, at: str) -> TransferPlan:
             descriptor = os.open(path, os.O_RDONLY)
             os.fsync(descriptor)
             os.close(descriptor)
-        write_durably(work_dir / _READY_MARKER, b"")
+        write_atomically(work_dir / _READY_MARKER, b"")
     if not (work_dir / _ASIDE_MARKER).exists():
         before.mkdir(mode=0o700, exist_ok=True)
         for name in (
@@ -194,12 +195,12 @@ def switch_stores(data: Path, at: str) -> TransferPlan:
                 (data / name).rename(before / name)
         fsync_dir(before)
         fsync_dir(data)
-        write_durably(work_dir / _ASIDE_MARKER, b"")
+        write_atomically(work_dir / _ASIDE_MARKER, b"")
     if "messages" in plan.before.diff(plan.after):
         delete_search_index(data)
     for path in list(new.iterdir()):
         path.rename(data / path.name)
-    write_durably(data / _RESULT_FILE, msgspec.json.encode(plan))
+    write_atomically(data / _RESULT_FILE, msgspec.json.encode(plan))
     done = before / TRANSFER_DIR
     work_dir.rename(done)  # Atomically: the next transfer must not find half of these files.
     fsync_dir(data)

@@ -14,7 +14,6 @@ from hearth.core.backups.manifest import MESSAGES_FILE
 from hearth.core.encryption import AEAD_MIGRATION
 from hearth.core.ports.errors import StorageOpenError
 from hearth.store.data_directory import CASSANDRA_ID_FILE
-from hearth.store.filesystem import fsync_dir, write_durably
 from hearth.store.identity import ServerIdentity, read_identity
 from hearth.store.sql.database import SqlConnection
 from hearth.store.upgrades.metadata import StoredMetadata
@@ -26,6 +25,7 @@ from hearth.store.upgrades.snapshot import (
     discard,
     read_last_upgrade,
 )
+from hearth.util.atomic_write import fsync_dir, write_atomically
 
 if TYPE_CHECKING:
     from hearth.store.cassandra.stored import StoredKeyspace
@@ -148,7 +148,7 @@ class ClusterRollback:
         discard(self._data, SNAPSHOT_DIR)
         clean_up(self._data)
         fsync_dir(self._data)
-        write_durably(self._data / CASSANDRA_ID_FILE, shared.messages)
+        write_atomically(self._data / CASSANDRA_ID_FILE, shared.messages)
         return True
 
     def _read_shared_identity(self) -> ServerIdentity | None:

@@ -20,8 +20,9 @@ from msgspec import Struct
 
 from hearth import __version__
 from hearth.core.ports.errors import StorageOpenError
-from hearth.store.filesystem import FileCopier, digest_file, fsync_dir, write_durably
+from hearth.store.filesystem import FileCopier, digest_file
 from hearth.store.upgrades.metadata import Schema, known_schema
+from hearth.util.atomic_write import fsync_dir, write_atomically
 
 
 class PreviousVersion(Struct, frozen=True):
@@ -90,8 +91,7 @@ class Executable:
         with suppress(PermissionError):
             os.chown(self.previous_path, self.path.stat().st_uid, self.path.stat().st_gid)
         previous = PreviousVersion(__version__, known_schema(), old, new)
-        write_durably(self._info_path, msgspec.json.encode(previous, order="sorted"))
-        self._info_path.chmod(0o644)
+        write_atomically(self._info_path, msgspec.json.encode(previous, order="sorted"), 0o644)
         for path in (self.previous_path, self._candidate_path):
             with path.open("rb") as file:
                 os.fsync(file.fileno())

@@ -50,7 +50,7 @@ from hearth.store.backups.offline import (
 )
 from hearth.store.backups.restrictions import keep_restrictions
 from hearth.store.database_owner import require_own_database
-from hearth.store.filesystem import FileCopier, digest_file, fsync_dir, read_or_empty, write_durably
+from hearth.store.filesystem import FileCopier, digest_file, read_or_empty
 from hearth.store.messages.backend import read_keyspace_id
 from hearth.store.transfer.file_state import is_transferring
 from hearth.store.upgrades.changes import ChangeCount, find_changes
@@ -71,6 +71,7 @@ from hearth.store.upgrades.snapshot import (
     staging_paths,
     write_data_version,
 )
+from hearth.util.atomic_write import fsync_dir, write_atomically
 
 if TYPE_CHECKING:
     from hearth.store.cassandra.stored import StoredKeyspace
@@ -250,7 +251,7 @@ def _back_up_and_plan(
         # Unreferenced files are harmless, so this step needs no undo.
         link_blobs(copier, snapshot / BLOBS_DIR, data / BLOBS_DIR)
         for folder in (work_dir, work_dir / "kept"):
-            write_durably(folder / REPORT_FILE, msgspec.json.encode(rollback, order="sorted"))
+            write_atomically(folder / REPORT_FILE, msgspec.json.encode(rollback, order="sorted"))
         os.sync()
         work_dir.rename(data / ROLLBACK_DIR)
     except BaseException as error:

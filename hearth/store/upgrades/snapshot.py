@@ -27,12 +27,13 @@ from hearth.core.ports.errors import (
 )
 from hearth.store.backups.offline import create_offline_backup, estimate_backup_bytes
 from hearth.store.data_directory import delete_search_index, has_messages, require_messages
-from hearth.store.filesystem import fsync_dir, read_or_empty, sync_filesystem, write_durably
+from hearth.store.filesystem import read_or_empty, sync_filesystem
 from hearth.store.free_space import NO_SPACE_ERRNOS, disk_full_error, free_bytes
 from hearth.store.messages.backend import read_keyspace_id
 from hearth.store.messages.tombstones import TOMBSTONES_FILE
 from hearth.store.suspicion import report_suspicion
 from hearth.store.upgrades.metadata import Schema, StoredMetadata, known_schema
+from hearth.util.atomic_write import fsync_dir, write_atomically
 from hearth.util.session_files import delete_session_files
 
 if TYPE_CHECKING:
@@ -125,7 +126,7 @@ def take_snapshot(
         schema = frozenset(manifest.schema)
         backends = metadata.id(), manifest.bucket, read_keyspace_id(data)
         upgrade = UpgradeRecord(read_data_version(data), wall, schema, known_schema(), *backends)
-        write_durably(new / UPGRADE_FILE, msgspec.json.encode(upgrade, order="sorted"))
+        write_atomically(new / UPGRADE_FILE, msgspec.json.encode(upgrade, order="sorted"))
         sync_filesystem(new)
         if (data / SNAPSHOT_DIR).exists():
             (data / SNAPSHOT_DIR).rename(data / SCRATCH_DIR / "old")
@@ -216,4 +217,4 @@ def write_data_version(data: Path, version: str = __version__) -> None:
     """Record the data's version. A full disk must not prevent startup."""
     with suppress(OSError):
         if read_data_version(data) != version:
-            write_durably(data / VERSION_FILE, f"{version}\n".encode())
+            write_atomically(data / VERSION_FILE, f"{version}\n".encode())

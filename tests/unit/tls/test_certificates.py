@@ -259,10 +259,10 @@ def test_the_doctor_tells_why_a_renewal_failed(tmp_path: Path) -> None:
     config = settings(tmp_path, HEARTH_TLS_NAMES="chat.lan")
     assert [finding.state for finding in check_tls(config)] == ["trouble"]
     issued = LocalCa.create(tmp_path / "root.pem", "chat.lan").issue(["chat.lan"])
-    write_atomically(tmp_path / "tls" / "server.pem", b"".join(issued))
+    write_atomically(tmp_path / "tls" / "server.pem", b"".join(issued), make_dir=True)
     assert [finding.state for finding in check_tls(config)] == ["ok"]
     failure = RenewalFailure("Nobody answers.", "Open the port.", 1, time.time(), 60)
-    write_atomically(tmp_path / FAILURE_FILE, msgspec.json.encode(failure))
+    write_atomically(tmp_path / FAILURE_FILE, msgspec.json.encode(failure), make_dir=True)
     (found,) = check_tls(config)
     assert found.state == "warning"
     assert "Nobody answers." in found.text

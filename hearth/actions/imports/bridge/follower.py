@@ -16,6 +16,7 @@ from hearth.actions.messages.bulk_delete import PAGE_SIZE, delete_with_undo
 from hearth.actions.messages.lost import delete_if_lost
 from hearth.actions.messages.render import try_fetch_message
 from hearth.actions.threads.purge import ThreadSweep, change_thread, sweep_thread
+from hearth.core.batches import batched
 from hearth.core.guilds.channels import Channel, ChannelType
 from hearth.core.guilds.events import ChannelUpdate
 from hearth.core.ids import MAX_ID, raw_ms
@@ -186,8 +187,7 @@ class Follower:
                 elif not self._keeps_imported(id, remote_id):
                     scope = await link.system_scope()
                     await delete_if_lost(link.runtime, scope.aggregate, stream.id, id)
-        for start in range(0, len(copies), PAGE_SIZE):
-            batch = copies[start : start + PAGE_SIZE]
+        for batch in batched(copies, PAGE_SIZE):
             await delete_with_undo(await link.system_scope(), stream.id, batch, lambda _: None)
 
     def _keeps_imported(self, id: int, remote_id: int) -> bool:

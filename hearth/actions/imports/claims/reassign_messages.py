@@ -17,6 +17,7 @@ from hearth.actions.messages.consumers.journal import throttle_since
 from hearth.actions.messages.render import decode_messages, try_decode_message
 from hearth.actions.messages.undo import undo_lock
 from hearth.actions.threads.purge import ThreadSweep, sweep_threads
+from hearth.core.batches import batched
 from hearth.core.errors import UNAUTHORIZED, ApiError
 from hearth.core.imports.authors import original_author_id, reattribute, referenced_user_ids
 from hearth.core.imports.claims.models import AuthorSweep
@@ -119,8 +120,7 @@ async def _sweep_channel(scope: GuildScope, channel_id: int, plan: ReassignmentP
         page = decode_messages(records)
         affected = [other for other in page if not ids.isdisjoint(referenced_user_ids(other))]
         await throttle_since(started_at)
-        for start in range(0, len(affected), PAGE_SIZE):
-            batch = affected[start : start + PAGE_SIZE]
+        for batch in batched(affected, PAGE_SIZE):
             if erased := [other for other in batch if original_author_id(other) in plan.erased]:
                 await delete_with_undo(scope, channel_id, erased, lambda message: None)
             moved |= await _reassign(scope, batch, plan)

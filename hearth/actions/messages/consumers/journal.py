@@ -12,6 +12,7 @@ from operator import itemgetter
 from msgspec import Struct
 
 from hearth.actions.messages.render import decode_messages
+from hearth.core.batches import batched
 from hearth.core.commits import Entity
 from hearth.core.messages.log import EntryKind, JournalRow
 from hearth.core.messages.models import Message
@@ -232,10 +233,10 @@ async def iter_messages(
 ) -> AsyncIterator[list[Message]]:
     """Yield the messages that still exist in small batches, letting client requests run between."""
     requested = list(keys)
-    for start in range(0, len(requested), ENTRIES_PER_YIELD):
+    for batch in batched(requested, ENTRIES_PER_YIELD):
         if len(requested) > ENTRIES_PER_YIELD:
             await runtime.load.yield_if_due(low_priority=low_priority)
-        yield decode_messages(await runtime.log.fetch(requested[start : start + ENTRIES_PER_YIELD]))
+        yield decode_messages(await runtime.log.fetch(batch))
 
 
 async def throttle_since(started_at: float) -> None:

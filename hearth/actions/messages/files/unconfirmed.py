@@ -8,11 +8,11 @@ from collections import defaultdict
 from msgspec.structs import replace
 
 from hearth.actions.messages.render import decode_messages
+from hearth.core.batches import batched
 from hearth.core.messages.files.attachments import StoredFile
 from hearth.core.messages.log import UNCONFIRMED_FILE_MARKER
 from hearth.core.messages.models import Message
 from hearth.runtime.runtime import Runtime
-from hearth.util.batches import batches
 
 _BATCH_SIZE = 1000
 
@@ -22,7 +22,7 @@ _PAGE_SIZE = 100
 async def settle_unconfirmed_files(runtime: Runtime) -> None:
     """Compare the marked attachments with their messages."""
     metadata = runtime.metadata
-    for ids in batches(sorted(await metadata.markers(UNCONFIRMED_FILE_MARKER)), _BATCH_SIZE):
+    for ids in batched(sorted(await metadata.markers(UNCONFIRMED_FILE_MARKER)), _BATCH_SIZE):
         files = await metadata.files_by_id(ids)
         message_ids = await _find_messages(runtime, files)
         confirmed: list[StoredFile] = []

@@ -19,6 +19,7 @@ from hearth.actions.moderation.retention.exemptions import is_paused
 from hearth.actions.moderation.retention.review import review_waiting_rules
 from hearth.actions.moderation.retention.scan import ChannelExpiry, iter_channels
 from hearth.actions.threads.purge import ThreadSweep, remove_thread
+from hearth.core.batches import batched
 from hearth.core.errors import UNAUTHORIZED, ApiError
 from hearth.core.guilds.channels import Channel, ChannelType
 from hearth.core.ids import first_id
@@ -67,8 +68,8 @@ async def advance_clocks(runtime: Runtime) -> None:
         rule.advance(int((now - seen_at.get(rule, now)) * 1000), runtime.wall_ms(), clock.now_ms())
         for rule in rules
     ]
-    for start in range(0, len(rules), PAGE_SIZE):
-        await runtime.metadata.save_retention_clocks(rules[start : start + PAGE_SIZE])
+    for batch in batched(rules, PAGE_SIZE):
+        await runtime.metadata.save_retention_clocks(batch)
     runtime.messages.retention_seen_at = dict.fromkeys(rules, now)
 
 

@@ -24,6 +24,7 @@ from hearth.core.notifications.push.ports import DeliveryResult, Device, Notific
 from hearth.core.notifications.push.providers import get_push_host
 from hearth.core.notifications.rules import NotifiablePost, NotificationVerdict
 from hearth.core.ports.errors import StorageError
+from hearth.core.retry import backoff_s
 from hearth.runtime.runtime import Runtime
 
 logger = logging.getLogger(__name__)
@@ -368,7 +369,7 @@ class PushOutbox:
             # It is saved as waiting, so it does not need a journal replay.
             self._on_outcome(job, "waiting", "", job.reason)
         job.journal_rows = {}
-        wait_s = min(INITIAL_BACKOFF_S * 2 ** (job.attempts - 1), MAX_BACKOFF_S)
+        wait_s = backoff_s(job.attempts - 1, INITIAL_BACKOFF_S, MAX_BACKOFF_S)
         wait_s, job.wait_s = max(wait_s, min(job.wait_s, 4 * MAX_BACKOFF_S)), 0.0
         loop = asyncio.get_running_loop()
         self._retries[key] = loop.call_later(wait_s, self._run_retry, key, job), job

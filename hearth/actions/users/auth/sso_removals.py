@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from hearth.actions.guilds.bot_removal import plan_bot_cleanup
 from hearth.actions.users.auth.sso_groups import change_identity, load_other_grants, roles_by_guild
+from hearth.core.batches import batched
 from hearth.core.errors import ApiError
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.events import GuildMemberRemove
@@ -105,8 +106,7 @@ async def remove_sso_members(scope: GuildScope, body: MemberRemoval) -> list[int
         scope.reason += " The operator confirmed the removal."
     elif members and await _is_mass_removal(scope, len(members) + body.waiting):
         return []
-    for start in range(0, len(members), BATCH_SIZE):
-        batch = members[start : start + BATCH_SIZE]
+    for batch in batched(members, BATCH_SIZE):
         cleanup = await plan_bot_cleanup(scope, [member.user_id for member in batch])
         kicks = [AuditDraft(AuditAction.MEMBER_KICK, member.user_id) for member in batch]
         removals = [GuildMemberRemove(member, kicked=True, by_sso=True) for member in batch]

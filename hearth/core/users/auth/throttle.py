@@ -1,6 +1,7 @@
 """Exponential backoff after failed logins."""
 
 from hearth.core.counters import CounterKey, CounterTable, CounterValue
+from hearth.core.retry import backoff_s
 
 MAX_KEYS = 50_000
 
@@ -32,7 +33,7 @@ class LoginThrottle(CounterTable):
         entry = self.get(key, now)
         count = 1 if entry is None else entry.amount + 1
         excess = count - free
-        until = now + min(self._base_s * 2 ** min(excess, 30), self._max_s) if excess >= 0 else 0.0
+        until = now + backoff_s(excess, self._base_s, self._max_s) if excess >= 0 else 0.0
         self.put(key, CounterValue(count, now + self.FAILURE_TTL_S, until))
 
     def refund(self, key: CounterKey) -> None:

@@ -14,6 +14,7 @@ from itertools import filterfalse, islice
 from math import inf
 from typing import NamedTuple, Protocol
 
+from hearth.core.batches import batched
 from hearth.core.errors import ApiError
 from hearth.core.ports.broker import Broker, Position, Topic
 from hearth.core.ports.errors import StorageUnavailableError
@@ -370,8 +371,7 @@ class Subscriber:
 
         async def sweep() -> None:
             topics = [*self._cursors]
-            remaining, step = iter(topics), len(topics) // SWEEP_HEARTBEATS + 1
-            while batch := [*islice(remaining, step)]:
+            for batch in batched(topics, len(topics) // SWEEP_HEARTBEATS + 1):
                 with suppress(StorageUnavailableError):  # The round reports the outage.
                     started_at = time.monotonic()
                     await self._subscription.ping()
@@ -406,8 +406,8 @@ class Subscriber:
         self._running_check = (started_at, waiters) if BROADCAST in due else None
         try:
             # Revocations come first, so that an ended session gets none of the missed events.
-            topics = iter(sorted(due, key=lambda topic: topic != BROADCAST))
-            while batch := [*islice(topics, SUBSCRIBE_BATCH_SIZE)]:
+            topics = sorted(due, key=lambda topic: topic != BROADCAST)
+            for batch in batched(topics, SUBSCRIBE_BATCH_SIZE):
                 await self._sync_batch(batch)
         except Exception as error:
             self._running_check = None
@@ -469,7 +469,7 @@ class Subscriber:
                 hook()
             targets |= await self._reread({topic: targets[topic] for topic in gaps})
         behind = (topic for topic, target in targets.items() if cursors[topic].position != target)
-        while batch := [*islice(behind, READ_BATCH_SIZE)]:
+        for batch in batched(behind, READ_BATCH_SIZE):
             fills = (self._fill(t, cursors[t], targets[t], missed.get(t)) for t in batch)
             for error in await asyncio.gather(*fills, return_exceptions=True):
                 if error is not None:

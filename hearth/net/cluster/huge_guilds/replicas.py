@@ -5,10 +5,10 @@ from collections import Counter
 from collections.abc import Generator, Iterable, Mapping, Sequence
 from contextlib import contextmanager
 from functools import partial
-from itertools import islice
 
 from hearth.actions.guilds.partial_replicas import MemberFetch, fetch_member_ids, fetch_members
 from hearth.actions.users.gateway import MemberRequestResult
+from hearth.core.batches import batched
 from hearth.core.commits import Commit
 from hearth.core.errors import UNKNOWN_GUILD, ApiError
 from hearth.core.guilds.channel_table import ChannelTable
@@ -81,9 +81,9 @@ class PartialReplicas:
 
     async def load_guilds(self, session: Session, guild_ids: Iterable[int]) -> list[Aggregate]:
         # Concurrent loads share their round trips to the broker and to each leader.
-        with_all, remaining = ready.needs_all_members(session), iter(guild_ids)
+        with_all = ready.needs_all_members(session)
         replicas: list[Aggregate] = []
-        while batch := [*islice(remaining, MAX_CONCURRENT_LOADS)]:
+        for batch in batched(guild_ids, MAX_CONCURRENT_LOADS):
             loads = (self._load_intact(i, session.user_id, with_all=with_all) for i in batch)
             replicas += (each for each in await asyncio.gather(*loads) if each is not None)
         return replicas
@@ -156,8 +156,8 @@ class PartialReplicas:
             if _is_partial(replica):
                 params = {"guild_id": replica.id}
                 user_ids = await dispatch(self._runtime, fetch_member_ids, SYSTEM, params)
-                for start in range(0, len(user_ids), PAGE_SIZE):
-                    await self._add(replica, user_ids[start : start + PAGE_SIZE])
+                for batch in batched(user_ids, PAGE_SIZE):
+                    await self._add(replica, batch)
                 self._set_partial(replica, is_partial=False)
             demand.wants_all = True
 

@@ -14,6 +14,7 @@ from math import inf
 import msgspec
 from msgspec import Struct
 
+from hearth.core.batches import batched
 from hearth.core.commits import Commit, encode_commit
 from hearth.core.messages.dms.models import Recipient
 from hearth.core.ports.broker import RETENTION_S, Broker, Position, Publication, Topic
@@ -133,8 +134,7 @@ class SessionJournal:
                 deliveries = {(): ([], [(session, session.last) for session in self._tracked])}
             written = 0
             for events, (_, recipients) in deliveries.items():
-                for start in range(0, len(recipients), SESSIONS_PER_STEP):
-                    step = recipients[start : start + SESSIONS_PER_STEP]
+                for step in batched(recipients, SESSIONS_PER_STEP):
                     self._hub.pump.write_run(events, step)
                     if (written := written + len(step)) >= SESSIONS_PER_STEP:
                         written = 0

@@ -10,6 +10,7 @@ import logging
 from collections.abc import Sequence
 from contextlib import suppress
 
+from hearth.core.batches import batched
 from hearth.core.errors import SHUTTING_DOWN, ApiError
 from hearth.core.ports.cache import CacheEntry
 from hearth.core.ports.errors import StorageUnavailableError
@@ -313,10 +314,8 @@ class ClusterSessions(SessionMover):
             if losses != self._mailbox.losses or now() >= due_at:
                 current, sessions = self._mailbox.losses, [*self._gateway.sessions.values()]
                 with suppress(StorageUnavailableError):
-                    for start in range(0, len(sessions), BATCH_SIZE):
-                        await asyncio.gather(
-                            *map(self._audit, sessions[start : start + BATCH_SIZE])
-                        )
+                    for batch in batched(sessions, BATCH_SIZE):
+                        await asyncio.gather(*map(self._audit, batch))
                     losses, due_at = current, now() + TTL_S / 3
 
         await supervise("session-audits", audit, HEARTBEAT_INTERVAL_S)

@@ -5,11 +5,12 @@ Sorting is abandoned if the group order or a channel's visibility changes.
 """
 
 from bisect import bisect
-from collections.abc import Generator, Iterator, Sequence
+from collections.abc import Generator
 from typing import Any, Protocol, TypeVar
 
 from msgspec import Raw, Struct
 
+from hearth.core.batches import batched
 from hearth.core.guilds.member_lists import member_list_id, visibility_key
 from hearth.core.guilds.member_table import peek_member
 from hearth.core.guilds.members import Member
@@ -116,7 +117,7 @@ def sort_lists(
     order, keys = known or (group_order(snapshot), {})
     if known is None:
         pool = snapshot.members if order.with_offline else snapshot.presences
-        for chunk in _chunks([*pool]):
+        for chunk in batched([*pool], CHUNK_SIZE):
             snapshot = _snapshot_if_unchanged(guild, expected)
             if snapshot is None:
                 return None
@@ -134,7 +135,7 @@ def sort_lists(
     for name, channel_id in channels.items():
         tracked = TrackedList(member_list_id(name), channel_id)
         visible: list[MemberSortKey] = []
-        for chunk in _chunks([*keys.values()]):
+        for chunk in batched([*keys.values()], CHUNK_SIZE):
             snapshot, visibility = _snapshot_if_unchanged(guild, expected), guild.visibility
             if snapshot is None or visibility is None:
                 return None
@@ -169,17 +170,13 @@ def run_steps(steps: Steps[T]) -> T:
             return end.value
 
 
-def _chunks(items: Sequence[T]) -> Iterator[Sequence[T]]:
-    return (items[start : start + CHUNK_SIZE] for start in range(0, len(items), CHUNK_SIZE))
-
-
 def _sort_in_steps(keys: list[MemberSortKey]) -> Steps[list[MemberSortKey]]:
     """Return the keys in order. Large numbers of keys are first divided into ranges."""
     if len(keys) <= CHUNK_SIZE:
         return sorted(keys)
     bounds = sorted(keys[:: max(1, CHUNK_SIZE // 8)])[8::8]
     buckets: list[list[MemberSortKey]] = [[] for _ in range(len(bounds) + 1)]
-    for chunk in _chunks(keys):
+    for chunk in batched(keys, CHUNK_SIZE):
         for key in chunk:
             buckets[bisect(bounds, key)].append(key)
         yield

@@ -26,7 +26,7 @@ from hearth.core.notifications.push.errors import DELIVERY_ERRORS
 from hearth.core.notifications.push.ports import DeliveryResult, Device
 from hearth.core.ports.clock import Clock
 from hearth.core.rate_limits import Rate, RateLimitBucket
-from hearth.core.retry import parse_retry_after
+from hearth.core.retry import backoff_s, parse_retry_after
 from hearth.net.outbound.policy import BlockedHostError, OutboundPolicy
 from hearth.runtime.settings import RuntimeSettings
 
@@ -105,7 +105,7 @@ class _Backoff:
 
     def start(self, now: float, min_delay_s: float) -> float:
         """Start a backoff after a failure, and return its length in seconds."""
-        pause_s = max(min(INITIAL_BACKOFF_S * 2**self.failures, MAX_BACKOFF_S), min_delay_s)
+        pause_s = backoff_s(self.failures, INITIAL_BACKOFF_S, MAX_BACKOFF_S, min_delay_s)
         self.failures = min(self.failures + 1, 10)
         self.until = now + pause_s
         return pause_s

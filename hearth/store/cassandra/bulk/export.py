@@ -7,6 +7,7 @@ and reads every message again that has changed since the scan began.
 import time
 from collections.abc import Callable, Container, Mapping
 
+from hearth.core.batches import batched
 from hearth.core.messages.log import EntryKind
 from hearth.core.ports.errors import StorageOpenError
 from hearth.store.cassandra.bulk.content import (
@@ -19,7 +20,6 @@ from hearth.store.cassandra.bulk.content import (
 )
 from hearth.store.cassandra.bulk.journals import merge_journals
 from hearth.store.cassandra.bulk.log_file import BATCH_MESSAGES, LogFile
-from hearth.store.cassandra.bulk.requests import batched
 from hearth.store.cassandra.bulk.scan import (
     Positions,
     last_rows,

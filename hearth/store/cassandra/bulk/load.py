@@ -15,6 +15,7 @@ from pathlib import Path
 import lmdb
 from msgspec.structs import replace
 
+from hearth.core.batches import batched
 from hearth.core.cluster.partitions import partition_of
 from hearth.core.ids import MAX_ID
 from hearth.core.messages.log import EntryKind, JournalRow
@@ -28,7 +29,7 @@ from hearth.store.cassandra.bulk.content import (
 )
 from hearth.store.cassandra.bulk.journals import read_aggregates, split_journal
 from hearth.store.cassandra.bulk.log_file import BATCH_MESSAGES, LogFile
-from hearth.store.cassandra.bulk.requests import batched, write_all, write_each
+from hearth.store.cassandra.bulk.requests import write_all, write_each
 from hearth.store.cassandra.bulk.scan import read_heads, read_messages, read_states, scan_keys
 from hearth.store.cassandra.connection import CassandraConnection
 from hearth.store.cassandra.fencing import begin_epoch

@@ -1,10 +1,10 @@
 """Runs many requests at once, and retries them so that a brief outage doesn't end a long copy."""
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
-from itertools import islice
+from collections.abc import Awaitable, Callable, Iterable, Sequence
 from typing import Any, TypeVar
 
+from hearth.core.batches import batched
 from hearth.core.ports.errors import StorageUnavailableError
 from hearth.core.retry import FailureKind
 from hearth.store.cassandra.connection import CassandraConnection
@@ -20,13 +20,6 @@ MAX_CONCURRENT_REQUESTS = 8
 _REQUEST_BATCH_SIZE = 1_000
 _MUTATION_BATCH_SIZE = 2_000
 _RETRY_DELAYS_S = 0.2, 1.0, 3.0, 10.0
-
-
-def batched(items: Iterable[T], size: int) -> Iterator[list[T]]:
-    """Yield lists of up to `size` items."""
-    iterator = iter(items)
-    while batch := [*islice(iterator, size)]:
-        yield batch
 
 
 def run_each(

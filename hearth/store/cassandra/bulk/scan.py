@@ -11,11 +11,12 @@ from itertools import chain, groupby
 
 from msgspec import Struct
 
+from hearth.core.batches import batched
 from hearth.core.cluster.partitions import PARTITIONS
 from hearth.core.ids import MAX_ID
 from hearth.core.messages.log import JournalRow
 from hearth.store.cassandra.bulk.content import Content, MessageKey, Pins
-from hearth.store.cassandra.bulk.requests import batched, run_each, select_each
+from hearth.store.cassandra.bulk.requests import run_each, select_each
 from hearth.store.cassandra.connection import CassandraConnection
 from hearth.store.cassandra.fencing import PartitionRow, read_partitions
 from hearth.store.cassandra.mutations import in_lists

@@ -9,10 +9,11 @@ import time
 from contextlib import closing
 from pathlib import Path
 
+from hearth.core.batches import batched
 from hearth.store.cassandra.bulk.load import KeyspaceLoader
 from hearth.store.cassandra.bulk.log_file import LogFile
 from hearth.store.cassandra.bulk.ownership import drop_change_log, set_values
-from hearth.store.cassandra.bulk.requests import batched, write_each
+from hearth.store.cassandra.bulk.requests import write_each
 from hearth.store.cassandra.bulk.scan import read_heads
 from hearth.store.cassandra.connection import CassandraConnection
 from hearth.store.cassandra.fencing import FencedError

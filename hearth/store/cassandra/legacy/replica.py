@@ -11,8 +11,8 @@ from typing import Any
 import lmdb
 import msgspec
 
+from hearth.core.batches import batched
 from hearth.core.ports.errors import StorageOpenError
-from hearth.store.cassandra.bulk.requests import batched
 from hearth.store.cassandra.connection import CassandraConnection
 from hearth.store.cassandra.fencing import begin_epoch
 from hearth.store.cassandra.legacy.schema import (

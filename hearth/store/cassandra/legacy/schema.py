@@ -20,8 +20,9 @@ from typing import Any
 import msgspec
 from msgspec import Struct
 
+from hearth.core.batches import batched
 from hearth.core.ports.errors import StorageOpenError
-from hearth.store.cassandra.bulk.requests import batched, write_each
+from hearth.store.cassandra.bulk.requests import write_each
 from hearth.store.cassandra.connection import CassandraConnection
 from hearth.store.cassandra.session import Statement
 

@@ -3,13 +3,13 @@
 from collections.abc import Iterator
 from itertools import groupby
 
+from hearth.core.batches import batched
 from hearth.core.messages.log import EntryKind
 from hearth.store.messages.gaps import MAX_KEY, KeyRanges, LogGaps
 from hearth.store.messages.journal import encode_journal_row
 from hearth.store.messages.marks import mark_prefix
 from hearth.store.messages.salvage.draft import DraftLog
 from hearth.store.messages.tables import message_key
-from hearth.util.batches import batches
 
 MAX_EMPTY_ROWS = 200_000
 """Lost journal rows to replace. Consumers are rarely this far behind."""
@@ -85,7 +85,7 @@ def correct_journal(draft: DraftLog, gaps: LogGaps, last_row: int) -> None:
 
 def append_deletions(draft: DraftLog, keys: list[bytes], last_row: int) -> None:
     """Add journal rows, from which the consumers delete these messages' files and copies."""
-    for row, batch in enumerate(batches(keys, _ENTRIES_PER_ROW), last_row + 1):
+    for row, batch in enumerate(batched(keys, _ENTRIES_PER_ROW), last_row + 1):
         entries = [(int(EntryKind.DELETE), *message_key.unpack(key)) for key in batch]
         draft.put(b"journal", row.to_bytes(_NUMBER_BYTES), encode_journal_row(entries))
 

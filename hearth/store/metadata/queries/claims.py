@@ -5,6 +5,7 @@ from typing import TypeVar
 
 from msgspec import Struct
 
+from hearth.core.batches import batched
 from hearth.core.imports.claims.models import (
     ERASED,
     PRESENT,
@@ -198,8 +199,7 @@ class ClaimQueries(BaseQueries):
 
         def read(connection: SqlConnection) -> list[Row]:
             rows: list[Row] = []
-            for start in range(0, len(hashes), _HASH_BATCH_SIZE):
-                batch = hashes[start : start + _HASH_BATCH_SIZE]
+            for batch in batched(hashes, _HASH_BATCH_SIZE):
                 clause = f"WHERE {where} mark IN ({', '.join('?' * len(batch))})"
                 rows += table.many(connection, clause, (*values, *batch))
             return rows

@@ -3,10 +3,10 @@
 from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 
+from hearth.core.batches import batched
 from hearth.core.operator.stamps import DOUBT_CURSOR
 from hearth.store.metadata.base import BaseQueries
 from hearth.store.sql.database import SqlConnection
-from hearth.util.batches import batches
 
 MARKER_BATCH_SIZE = 1024
 """Maximum number of markers that one transaction deletes."""
@@ -119,7 +119,7 @@ class CursorQueries(BaseQueries):
                 marks = ",".join("?" * len(chunk))
                 connection.execute(f"DELETE FROM cursors WHERE consumer IN ({marks})", chunk)  # noqa: S608
 
-        for names in batches([f"{prefix}{id}" for id in sorted(ids)], MARKER_BATCH_SIZE):
+        for names in batched([f"{prefix}{id}" for id in sorted(ids)], MARKER_BATCH_SIZE):
             await self._database.write(partial(delete, names=names))
 
     async def set_cursors(self, cursors: Mapping[str, int]) -> None:

@@ -4,6 +4,7 @@ from collections.abc import Callable, Iterable
 from itertools import filterfalse
 from typing import Any
 
+from hearth.core.batches import batched
 from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.guilds.member_table import MemberTable
 from hearth.core.guilds.members import Member
@@ -12,7 +13,6 @@ from hearth.store.metadata.base import BaseQueries, in_partitions, is_live_sql
 from hearth.store.metadata.queries.users import USERS
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import Deferred, SqlConnection
-from hearth.util.batches import batches
 
 UserLookup = Callable[[int], User | None]
 
@@ -66,7 +66,7 @@ def load_guild_members(
 def load_member_users(connection: SqlConnection, user_ids: Iterable[int]) -> dict[int, User]:
     """Return users by ID."""
     users: dict[int, User] = {}
-    for page in batches(sorted({*user_ids}), _PAGE_SIZE):
+    for page in batched(sorted({*user_ids}), _PAGE_SIZE):
         condition, parameter = connection.in_condition("id", page)
         for row in connection.bulk(USERS.columns, f"FROM users WHERE {condition}", (parameter,)):
             users[row[_ID]] = USERS.from_row(row)

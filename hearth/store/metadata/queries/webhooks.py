@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 
+from hearth.core.batches import batched
 from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.messages.announcements import Crosspost
 from hearth.core.webhooks.feeds.models import Feed
@@ -88,8 +89,7 @@ class WebhookQueries(BaseQueries):
     async def list_crossposts(self, message_ids: Sequence[int]) -> list[Crosspost]:
         """Return the copies of those messages that were published. The IDs are ascending."""
         crossposts: list[Crosspost] = []
-        for start in range(0, len(message_ids), _BATCH_SIZE):
-            batch = message_ids[start : start + _BATCH_SIZE]
+        for batch in batched(message_ids, _BATCH_SIZE):
             clause = f"WHERE message_id IN ({', '.join('?' * len(batch))}) ORDER BY 1, 2"
             crossposts += await self._few(CROSSPOSTS, clause, *batch)
         return crossposts

@@ -13,7 +13,7 @@ from hearth.core.backups.manifest import MESSAGES_FILE, METADATA_FILE
 from hearth.core.ports.errors import StorageOpenError
 from hearth.store.backups.carry_over import immutable_uri, readonly_uri
 from hearth.store.data_directory import POSTGRES_ID_FILE, has_messages
-from hearth.store.filesystem import fsync_dir, make_private_dirs, read_or_empty, write_durably
+from hearth.store.filesystem import make_private_dirs, read_or_empty
 from hearth.store.free_space import disk_full_error, free_bytes
 from hearth.store.messages.salvage.history import read_purged_channels
 from hearth.store.metadata.damage import find_damage
@@ -24,6 +24,7 @@ from hearth.store.repair.startup import READY_FILE, UNSEEN_REPORT_FILE, WORK_DIR
 from hearth.store.sql.integrity import READ_ERRORS
 from hearth.store.sql.sqlite import SqliteEngine
 from hearth.store.sql.wal import read_wal, wal_path
+from hearth.util.atomic_write import fsync_dir, write_atomically
 from hearth.util.scratch import delete_abandoned_scratch, scratch_directory
 from hearth.util.session_files import delete_session_files
 
@@ -89,7 +90,7 @@ def repair_metadata(
         if not dry_run:
             with target.open("rb") as file:
                 os.fsync(file.fileno())
-            write_durably(work / READY_FILE, msgspec.json.encode(report))
+            write_atomically(work / READY_FILE, msgspec.json.encode(report))
             _install(data, originals, report)
     progress(1.0)
     return report
@@ -162,8 +163,8 @@ def _install(data: Path, originals: Path, report: RepairReport) -> None:
     path = data / METADATA_FILE
     make_private_dirs(originals)
     text = "\n".join([*report.lines, *report.details, ""])
-    write_durably(originals / REPORT_FILE, text.encode())
-    write_durably(data / UNSEEN_REPORT_FILE, msgspec.json.encode(report))
+    write_atomically(originals / REPORT_FILE, text.encode())
+    write_atomically(data / UNSEEN_REPORT_FILE, msgspec.json.encode(report))
     delete_session_files(data)  # Their clients would keep what the repair has changed.
     # The file goes first. Without its WAL, it would look intact and be outdated.
     for suffix in ("", "-wal", "-shm"):
