@@ -1,6 +1,5 @@
 """Reads the settings from a TOML file, the environment and the command line."""
 
-import codecs
 import os
 import re
 import tomllib
@@ -30,6 +29,7 @@ from hearth.config.values import (
     PROVIDER_ID_PATTERN,
     BackupUrl,
 )
+from hearth.core.text.decoding import decode_text
 from hearth.util.typed_input import strip_quotes
 from hearth.util.urls import strip_credentials
 
@@ -307,11 +307,8 @@ def _read_toml(file: Path) -> dict[str, Any]:
         ) from None
     except OSError as error:
         raise ConfigError(f"{file} cannot be read: {error.strerror}.") from None
-    if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-        raise ConfigError(f"{file} is saved as UTF-16. Save it as UTF-8 instead.")
     try:
-        # Windows begins UTF-8 files with a byte-order mark, which this codec removes.
-        text = data.decode("utf-8-sig")
+        text = decode_text(data, "strict")
     except UnicodeDecodeError as error:
         line = error.object.count(b"\n", 0, error.start) + 1
         raise ConfigError(f"{file} is not UTF-8 text (line {line}). Save it as UTF-8.") from None

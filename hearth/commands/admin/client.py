@@ -14,6 +14,7 @@ import click
 from hearth.commands.config import load_config, report_errors, require_data
 from hearth.commands.file_ownership import preserve_ownership
 from hearth.config import Config
+from hearth.core.text.decoding import decode_text, detect_encoding
 from hearth.net.admin_client import NOT_READY, send_admin_request
 from hearth.util.text import escape_and_indent
 
@@ -244,3 +245,15 @@ def confirm(question: str, yes: bool) -> None:
     """Ask for confirmation on a terminal, and abort on "no". Scripts are never prompted."""
     if not yes and sys.stdin.isatty():
         click.confirm(escape_and_indent(question), abort=True, err=True)
+
+
+def read_stdin_line(subject: str) -> str:
+    """Return the first line of standard input, which can be a file from Windows."""
+    data = sys.stdin.buffer.readline()
+    if not detect_encoding(data).startswith("utf-8"):
+        # In UTF-16, the byte of a line break is also part of other characters.
+        data += sys.stdin.buffer.read()
+    line = decode_text(data).partition("\n")[0].rstrip("\r")
+    if "\ufffd" in line or "\0" in line:
+        raise click.ClickException(f"The {subject} on standard input is not UTF-8 text.")
+    return line

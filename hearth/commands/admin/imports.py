@@ -9,7 +9,13 @@ from typing import Any
 
 import click
 
-from hearth.commands.admin.client import AdminClient, admin_command, confirm, yes_option
+from hearth.commands.admin.client import (
+    AdminClient,
+    admin_command,
+    confirm,
+    read_stdin_line,
+    yes_option,
+)
 from hearth.commands.admin.embedded_server import ensure_server
 from hearth.commands.admin.import_output import (
     format_bot,
@@ -196,7 +202,7 @@ def _read_token() -> str:
     """Return a bot's token from the terminal or a pipe. A command line is visible to others."""
     if sys.stdin.isatty():
         return click.prompt("Bot token", hide_input=True, err=True).strip()
-    if token := sys.stdin.readline().strip():
+    if token := read_stdin_line("token").strip():
         return token
     raise click.ClickException("No token was provided. Pipe the bot's token to standard input.")
 

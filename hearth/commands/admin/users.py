@@ -1,6 +1,5 @@
 """`hearth admin user`: user accounts. Some commands also accept bots."""
 
-import sys
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -13,6 +12,7 @@ from hearth.commands.admin.client import (
     admin_command,
     confirm,
     pagination_options,
+    read_stdin_line,
     setup_command,
     yes_option,
 )
@@ -39,7 +39,7 @@ def create_user(operator: AdminClient, name: str, password_stdin: bool, link: bo
     name = _validate_username(name)
     password = None
     if password_stdin:
-        password = _read_password()
+        password = read_stdin_line("password")
     elif not link:
         password = click.prompt("Password", hide_input=True, confirmation_prompt=True)
     created = operator.call("create_user", {"username": name, "password": password})
@@ -62,18 +62,6 @@ def _validate_username(name: str) -> str:
         f"{name} is not a valid username. Use 2 to 32 letters from a to z, digits, underscores and"
         " dots, without consecutive dots."
     )
-
-
-def _read_password() -> str:
-    """Read one line from standard input. Windows begins such files with a byte-order mark."""
-    line = sys.stdin.buffer.readline()
-    try:
-        text = line.decode("utf-8-sig").rstrip("\r\n")
-    except UnicodeDecodeError:
-        text = "\0"
-    if "\0" in text:
-        raise click.ClickException("The password on standard input is not UTF-8 text.")
-    return text
 
 
 @user.command("token")

@@ -8,6 +8,7 @@ from pathlib import Path
 import click
 from yarl import URL
 
+from hearth.core.text.decoding import decode_text
 from hearth.net.bot_relay.hosts import PATH_PREFIXES, parse_host
 from hearth.net.bot_relay.tokens import BotToken
 
@@ -15,17 +16,15 @@ TOKEN_VARIABLE = "DISCORD_TOKEN"  # noqa: S105 - only its name
 
 MAX_FILE_BYTES = 1 << 20
 
-_CERTIFICATE = re.compile(rb"-----BEGIN CERTIFICATE-----[\w\s+/=]+-----END CERTIFICATE-----")
+_CERTIFICATE = re.compile(
+    r"-----BEGIN CERTIFICATE-----[\w\s+/=]+-----END CERTIFICATE-----", re.ASCII
+)
 _FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
 
 
 def _read(file: Path) -> bytes:
     with file.open("rb") as stream:
-        data = stream.read(MAX_FILE_BYTES)
-    # PowerShell writes UTF-16, and Notepad can add a byte order mark.
-    if data.startswith((b"\xff\xfe", b"\xfe\xff")):
-        return data.decode("utf-16", "replace").encode()
-    return data.removeprefix(b"\xef\xbb\xbf")
+        return stream.read(MAX_FILE_BYTES)
 
 
 def _parse_server(_context: object, _option: object, text: str) -> URL:
@@ -44,7 +43,7 @@ def _read_ca(_context: object, _option: object, file: Path | None) -> bytes:
     if file is None:
         return b""
     data = _read(file)
-    pem = b"\n".join(_CERTIFICATE.findall(data)).decode() or ssl.DER_cert_to_PEM_cert(data)
+    pem = "\n".join(_CERTIFICATE.findall(decode_text(data))) or ssl.DER_cert_to_PEM_cert(data)
     try:
         ssl.create_default_context(cadata=pem)
     except ssl.SSLError:
@@ -53,7 +52,7 @@ def _read_ca(_context: object, _option: object, file: Path | None) -> bytes:
 
 
 def _read_token(_context: object, _option: object, file: Path | None) -> BotToken | None:
-    text = _read(file).decode(errors="replace") if file else os.environ.get(TOKEN_VARIABLE, "")
+    text = decode_text(_read(file)) if file else os.environ.get(TOKEN_VARIABLE, "")
     try:
         return BotToken(text) if text or file else None
     except ValueError:

@@ -1,12 +1,12 @@
 """Parses a targeted invite's user IDs from a handwritten or spreadsheet CSV file."""
 
-import codecs
 import csv
 import re
 import unicodedata
 from collections import Counter
 
 from hearth.core.ids import MAX_ID
+from hearth.core.text.decoding import decode_text
 
 _ID = re.compile(r"""(?:="|'|<@!?)?([0-9]{1,19})(?:[.,]0+)?[">]?""")
 """An ID, also as a formula, as marked text, as a mention, or with zero decimals."""
@@ -49,7 +49,7 @@ def read_user_ids(data: bytes) -> dict[int, int]:
     >>> read_user_ids(b"Guests\\r\\n\\r\\nname;User ID\\r\\nAnn;12\\r\\nBob;'34\\r\\n")
     {12: 4, 34: 5}
     """
-    text = _decode_text(data)
+    text = _read_text(data)
     if _count_obvious_ids(text) > MAX_USERS:
         raise InvalidTargetListError(_TOO_MANY)
     rows = _parse_rows(text)
@@ -84,12 +84,11 @@ def _count_obvious_ids(text: str) -> int:
     return len({numbers[0] for numbers in lines if len(numbers) == 1})
 
 
-def _decode_text(data: bytes) -> str:
+def _read_text(data: bytes) -> str:
     if data.startswith((b"PK\x03\x04", b"\xd0\xcf\x11\xe0")):
         raise InvalidTargetListError("The file is a workbook. Save the sheet as CSV.")
-    wide = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
     # IDs are ASCII, so names in an older encoding do no harm.
-    text = data.decode("utf-16" if wide else "utf-8", "replace")
+    text = decode_text(data)
     for variant in _WIDTH_VARIANTS:  # Normalizing the whole file could take minutes.
         text = text.replace(variant, unicodedata.normalize("NFKC", variant))
     _check_size(text)

@@ -157,12 +157,10 @@ REASONS: dict[str, str] = {
     ' convert -f export", and import the result.',
     "export_packed_otherwise": "This archive is not a zip file, or contains other archives. Unpack"
     " it, then upload its folder or one zip file of it.",
-    "export_torn": "The zip file is cut short, and its remains cannot be imported. Download or"
-    " copy it again.",
     "export_has_too_many_files": "The export has more than 500,000 files. Export shorter periods,"
     " and import them one after the other.",
-    "zip_torn": "The zip file is cut short. The remaining files are missing. Download or"
-    " copy it again, and import once more.",
+    "zip_torn": "The zip file is cut short or damaged. Download or copy it again. If other programs"
+    " can open it, unpack it and upload the folder.",
     "zip_too_dense": "The zip file unpacks to more than 300 times its size. If you trust it,"
     " unpack it and upload the folder.",
     "zip_encrypted": "The zip file has a password. Unpack it and upload the folder.",
@@ -183,8 +181,8 @@ REASONS: dict[str, str] = {
     "json_torn": "These files are cut short. Their intact messages are imported. Export them again,"
     " and import once more to add the rest.",
     "json_items_damaged": "Entries in these files are damaged or too large, and were skipped.",
-    "json_encoding_guessed": "These files are not in UTF-8, and were read as Windows-1252. Some"
-    " letters may be wrong.",
+    "json_encoding_guessed": "These files are not in UTF-8, so some letters may be wrong. Export"
+    " them again, or save them as UTF-8.",
     "json_unknown": "These files do not have the form of the export, and were skipped.",
     "dce_permissions_missing": "The export has no permissions, bans or silent members. Roles come"
     " without permissions, and @everyone gets the defaults.",

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any, BinaryIO
 
 from hearth.core.backups.manifest import FileDigest
+from hearth.core.text.decoding import decode_text
 from hearth.store.backups.errors import RepositoryError
 from hearth.store.filesystem import FileCopier, read_chunks
 from hearth.store.free_space import NO_SPACE_ERRNOS, disk_full_error
@@ -56,7 +57,7 @@ def read_private_keys(file: BinaryIO, name: str) -> list[str]:
 
     Raises `RepositoryError`.
     """
-    words = file.read(_MAX_KEY_FILE_BYTES).decode("utf-8-sig", "replace").split()
+    words = decode_text(file.read(_MAX_KEY_FILE_BYTES)).split()
     keys = [word for word in words if word.startswith(PRIVATE_KEY_PREFIX)]
     remedy = (
         "Use the file created by `hearth backups key`, which has a line that begins with"

@@ -1,6 +1,5 @@
 """Copies a bot's file or directory, and maps the IDs in the copy."""
 
-import json
 import os
 import re
 import shutil
@@ -9,6 +8,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 
+from hearth.core.text.decoding import decode_text, detect_encoding
 from hearth.store.bot_data import sqlite
 from hearth.store.bot_data.values import FormatError, IdMapper, find_rounded_forms
 from hearth.util.scratch import scratch_directory
@@ -114,7 +114,7 @@ def _may_contain_ids(path: Path, mapper: IdMapper) -> bool:
     if path.stat().st_size > MAX_JSON_BYTES:
         return True
     data = path.read_bytes()
-    text = data.decode(json.detect_encoding(data), "replace")
+    text = decode_text(data)
     is_readable = _MEDIA.match(data) or not (
         _BINARY.search(text) or data.startswith(tuple(_KNOWN_FORMATS))
     )
@@ -129,7 +129,7 @@ def _map_json_file(file: Path, mapper: IdMapper) -> None:
         if data.startswith(magic):
             raise FormatError(f"it is {kind}")
     # The error handler keeps the bytes of a legacy encoding.
-    codec = json.detect_encoding(data), "surrogateescape"
+    codec = detect_encoding(data), "surrogateescape"
     try:
         mapped = mapper.map_json(text := data.decode(*codec)).encode(*codec)
     except (ValueError, RecursionError) as error:

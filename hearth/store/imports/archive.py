@@ -13,6 +13,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TypeVar
 
+from hearth.core.batches import batched
 from hearth.core.imports.foreign import ImportLoss
 from hearth.core.imports.ports import FileUnavailableError, ImportSourceError
 from hearth.store.imports.entries import (
@@ -34,6 +35,9 @@ _MAX_NAME_CHARS = 100_000_000
 _BATCH_BYTES = 1 << 20
 """Bytes read per hop to the worker thread."""
 
+_VERIFY_BATCH_SIZE = 32
+"""Chunks verified per hop to the worker thread."""
+
 _CODE_PAGES = "utf-8", "cp850", "cp852", "cp866", "cp857", "cp1252", "cp932", "gbk", "cp949", "big5"
 """Encodings of names in old zip files. Such a name is listed as if it were in code page 437."""
 
@@ -43,7 +47,7 @@ T = TypeVar("T")
 
 
 class ImportArchive:
-    """The files of one export. All methods but `stream` block, and any thread may call them."""
+    """The files of one export. Methods that aren't async block, and any thread may call them."""
 
     def __init__(self, path: Path) -> None:
         """List the files at `path`. Raises `ImportSourceError`."""
@@ -51,7 +55,7 @@ class ImportArchive:
         self.entries: list[ArchiveEntry] = []
         """All regular files, in the order of their names."""
         self.losses: list[ImportLoss] = []
-        """Symlinks, special files, paths that escape the export, and zip truncation."""
+        """Symlinks, special files, and paths that escape the export."""
         self._by_key: dict[int, ArchiveEntry] = {}
         self._collisions: dict[str, ArchiveEntry] = {}
         """Files whose names differ from an earlier one only in case or Unicode normalization."""
@@ -82,7 +86,7 @@ class ImportArchive:
         return None
 
     def read(self, entry: ArchiveEntry) -> Iterator[bytes]:
-        """Yield a file's intact part, then raise `FileUnavailableError` if it is truncated."""
+        """Yield a file's content. Raises `FileUnavailableError`."""
         return self._container.read(entry)
 
     def read_all(self, entry: ArchiveEntry, max_bytes: int) -> bytes:
@@ -92,6 +96,18 @@ class ImportArchive:
     def stream(self, entry: ArchiveEntry | None, max_bytes: int) -> AsyncIterator[bytes]:
         """Stream a file asynchronously. Raises `FileUnavailableError`, even if `entry` is None."""
         return iterate_in_thread(self._batches(entry, max_bytes))
+
+    async def verify(self) -> None:
+        """Read all of a zip file, and raise `ImportSourceError` if a checksum is wrong."""
+        if not isinstance(self._container, ZipContainer):
+            return
+        chunks = (chunk for entry in self.entries for chunk in self.read(entry))
+        try:
+            # In steps, so that the check can be canceled.
+            async for _ in iterate_in_thread(batched(chunks, _VERIFY_BATCH_SIZE)):
+                pass
+        except FileUnavailableError:
+            raise ImportSourceError("zip_torn", self.name) from None
 
     def close(self) -> None:
         """Close any open files."""
@@ -123,7 +139,7 @@ class ImportArchive:
                 chars += len(item.name)
                 if not _is_junk(item):
                     self.entries.append(item)
-            elif len(self.losses) < MAX_NAMED_LOSSES or item.reason == "zip_torn":
+            elif len(self.losses) < MAX_NAMED_LOSSES:
                 self.losses.append(item)
             else:
                 unnamed += 1

@@ -48,7 +48,7 @@ class ArchiveContainer(Protocol):
         ...
 
     def read(self, entry: ArchiveEntry) -> Iterator[bytes]:
-        """Yield a file's intact part, then raise `FileUnavailableError` if it is truncated."""
+        """Yield a file's content. Raises `FileUnavailableError`."""
         ...
 
     def close(self) -> None:

@@ -3,11 +3,11 @@
 import asyncio
 from abc import ABC, abstractmethod
 from collections import Counter
-from collections.abc import AsyncIterator, Iterable, Iterator
+from collections.abc import AsyncIterator, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from itertools import islice
-from typing import Any, TypeVar
+from typing import Any
 
+from hearth.core.batches import batched
 from hearth.core.imports.foreign import (
     ForeignBan,
     ForeignChannel,
@@ -23,8 +23,6 @@ from hearth.store.imports.json_lists import JsonListReader
 
 PAGE_SIZE = 200
 """Messages, threads or members per page. One step in a thread takes a few milliseconds."""
-
-T = TypeVar("T")
 
 
 class FileLossTracker:
@@ -48,7 +46,7 @@ class FileLossTracker:
         """Record the damage found while reading a file."""
         self.add("json_torn", entry.name, items.truncated)
         self.add("json_items_damaged", entry.name, items.skipped)
-        self.add("json_encoding_guessed", entry.name, items.text.used_fallback)
+        self.add("json_encoding_guessed", entry.name, items.text.is_garbled)
 
     def to_list(self) -> list[ImportLoss]:
         """Return all losses so far."""
@@ -109,18 +107,18 @@ class FileSource(ABC):
     async def iter_threads(self) -> AsyncIterator[list[ForeignChannel]]:
         """Yield all threads and forum posts in pages."""
         await self.get_guild()
-        for page in _paginate(self._threads):
+        for page in batched(self._threads, PAGE_SIZE):
             yield page
 
     async def iter_members(self) -> AsyncIterator[list[ForeignMember]]:
         """Yield the members in pages."""
         await self.get_guild()
-        for page in _paginate(self._members):
+        for page in batched(self._members, PAGE_SIZE):
             yield page
 
     async def iter_bans(self) -> AsyncIterator[list[ForeignBan]]:
         """Yield nothing: these exports have no bans."""
-        for page in _paginate(list[ForeignBan]()):
+        for page in batched(list[ForeignBan](), PAGE_SIZE):
             yield page
 
     async def iter_messages(
@@ -128,7 +126,7 @@ class FileSource(ABC):
     ) -> AsyncIterator[list[ForeignMessage]]:
         """Yield the messages of a channel or thread with IDs above `after`, in ascending pages."""
         await self.get_guild()
-        pages = _paginate(self._read_messages(channel_id, after, FileLossTracker()))
+        pages = batched(self._read_messages(channel_id, after, FileLossTracker()), PAGE_SIZE)
         async for page in iterate_in_thread(pages, self._executor):
             yield page
 
@@ -148,7 +146,7 @@ class FileSource(ABC):
 
     def _count(self, survey: SourceSurvey, losses: FileLossTracker) -> Iterator[None]:
         for channel in [*survey.guild.channels, *self._threads]:
-            for page in _paginate(self._read_messages(channel.id, 0, losses)):
+            for page in batched(self._read_messages(channel.id, 0, losses), PAGE_SIZE):
                 count = sum(not message.synthetic for message in page)
                 survey.messages[channel.id] = survey.messages.get(channel.id, 0) + count
                 lossy = sum(bool(message.parts_left_out) for message in page)
@@ -158,9 +156,3 @@ class FileSource(ABC):
                 survey.files += len(sizes)
                 survey.file_bytes += sum(sizes)
                 yield
-
-
-def _paginate(items: Iterable[T]) -> Iterator[list[T]]:
-    rest = iter(items)
-    while page := list(islice(rest, PAGE_SIZE)):
-        yield page

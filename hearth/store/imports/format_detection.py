@@ -4,9 +4,9 @@ import re
 from typing import Literal
 
 from hearth.core.imports.ports import FileUnavailableError, ImportSourceError
+from hearth.core.text.decoding import decode_text
 from hearth.store.imports.archive import ImportArchive
 from hearth.store.imports.entries import ArchiveEntry
-from hearth.store.imports.text_decoding import TextDecoder
 
 ExportFormat = Literal["dce", "slack", "hearth"]
 
@@ -52,9 +52,7 @@ def detect_export_format(archive: ImportArchive) -> ExportFormat:
             reason = "export_not_json"
         elif entry.name.lower().endswith("messages/index.json"):
             reason = "export_is_data_package"
-    if any(loss.reason == "zip_torn" for loss in archive.losses):
-        reason = "export_torn"
-    elif reason == "export_kind_unknown" and _has_only_archives(archive):
+    if reason == "export_kind_unknown" and _has_only_archives(archive):
         reason = "export_packed_otherwise"
     raise ImportSourceError(reason, archive.name)
 
@@ -65,7 +63,7 @@ def read_prefix(archive: ImportArchive, entry: ArchiveEntry) -> str:
         first = next(archive.read(entry), b"")
     except FileUnavailableError:
         return ""
-    return "".join(TextDecoder(iter([first[:_SNIFF_LENGTH]])))
+    return decode_text(first[:_SNIFF_LENGTH])
 
 
 def is_dce(prefix: str) -> bool:

@@ -22,9 +22,10 @@ from hearth.core.imports.foreign import (
 )
 from hearth.core.imports.ports import FileUnavailableError, ImportSourceError
 from hearth.core.imports.sanitize import LossTracker
-from hearth.core.serialization import BYTE_ORDER_MARK
+from hearth.core.text.decoding import decode_text
 from hearth.store.imports.archive import ImportArchive, iterate_in_thread
 from hearth.store.imports.entries import ArchiveEntry
+from hearth.store.imports.text_decoding import TextDecoder
 
 PAGE_SIZE = 200
 """Maximum number of objects of a page."""
@@ -126,7 +127,7 @@ class HearthExportSource:
         try:
             entry = self._archive.find(name)
             data = b"" if entry is None else self._archive.read_all(entry, MAX_JSON_BYTES)
-            return msgspec.json.decode(data.removeprefix(BYTE_ORDER_MARK), type=kind, strict=False)
+            return msgspec.json.decode(decode_text(data, "strict"), type=kind, strict=False)
         except (FileUnavailableError, *_DECODE_ERRORS):
             raise ImportSourceError("export_without_community", name) from None
 
@@ -170,7 +171,7 @@ class HearthExportSource:
     def _file_sizes(self, line: bytes) -> list[int]:
         """Return the sizes of a message's files. The import counts a shared file each time too."""
         try:
-            message = _decode_files(line.removeprefix(BYTE_ORDER_MARK))
+            message = _decode_files(line)
         except _DECODE_ERRORS:
             return []  # The import reports this line.
         files = (
@@ -185,7 +186,7 @@ class HearthExportSource:
         page, size = list[T](), 0
         for line in () if entry is None else self._read_lines(entry, losses):
             try:
-                page.append(decode(line.removeprefix(BYTE_ORDER_MARK)))
+                page.append(decode(line))
             except _DECODE_ERRORS:
                 losses.add("export_line_unreadable", name)
             if (size := size + len(line)) >= PAGE_BYTES or len(page) == PAGE_SIZE:
@@ -196,9 +197,10 @@ class HearthExportSource:
     def _read_lines(self, entry: ArchiveEntry, losses: LossTracker) -> Iterator[bytes]:
         """Yield the lines of a file that are not blank. A line that is too long is cut."""
         partial = bytearray()
+        text = TextDecoder(self._archive.read(entry))
         try:
-            for chunk in self._archive.read(entry):
-                first, *others = chunk.split(b"\n")
+            for chunk in text:
+                first, *others = chunk.encode().split(b"\n")
                 partial += first[: max(MAX_JSON_BYTES - len(partial), 0)]
                 if others:
                     yield from filter(bytes.strip, (bytes(partial), *others[:-1]))
@@ -207,3 +209,5 @@ class HearthExportSource:
             losses.add(error.reason, entry.name)
         else:
             yield from filter(bytes.strip, [bytes(partial)])
+        if text.is_garbled:
+            losses.add("json_encoding_guessed", entry.name)

@@ -32,6 +32,7 @@ from hearth.core.imports.ports import (
 from hearth.store.filesystem import read_or_empty
 from hearth.store.free_space import NO_SPACE_ERRNOS, file_reserve_bytes, free_bytes
 from hearth.store.imports.entries import printable_filename, safe_join
+from hearth.util.atomic_write import TEMP_SUFFIX, fsync_dir, write_atomically
 
 if TYPE_CHECKING:
     from hearth.store.imports.archive import ImportArchive
@@ -96,30 +97,33 @@ class DiskImportFolder:
         return await asyncio.to_thread(self._delete, name)
 
     async def detect_format(self, path: str) -> str:
-        """Detect an export's format: "dce", "slack" or "hearth". Raises `ImportSourceError`."""
-        archive, kind = await self.open(path)
+        """Verify an export, and return "dce", "slack" or "hearth". Raises `ImportSourceError`."""
+        archive, kind = await self.open(path, verify=True)
         archive.close()
         return kind
 
-    async def open(self, path: str) -> tuple["ImportArchive", str]:
+    async def open(self, path: str, *, verify: bool = False) -> tuple["ImportArchive", str]:
         """Return an export and its kind. A relative `path` must stay in the import folder."""
-        return await asyncio.to_thread(self._open, path)
-
-    def _open(self, path: str) -> tuple["ImportArchive", str]:
+        archive = await asyncio.to_thread(self._open, path)
         # Imported lazily, because most servers never open an export.
-        from hearth.store.imports.archive import ImportArchive
         from hearth.store.imports.format_detection import detect_export_format
 
         try:
-            archive = ImportArchive(self._resolve_path(path))
+            if verify:
+                await archive.verify()
+            return archive, await asyncio.to_thread(detect_export_format, archive)
+        except BaseException:
+            archive.close()
+            raise
+
+    def _open(self, path: str) -> "ImportArchive":
+        from hearth.store.imports.archive import ImportArchive  # imported on first use
+
+        try:
+            return ImportArchive(self._resolve_path(path))
         except ImportSourceError as failure:
             if failure.reason == "export_missing" and not self.shared:
                 raise ImportSourceError("export_on_other_node", failure.subject) from None
-            raise
-        try:
-            return archive, detect_export_format(archive)
-        except BaseException:
-            archive.close()
             raise
 
     def _resolve_path(self, path: str) -> Path:
@@ -197,7 +201,7 @@ class DiskImportFolder:
         name = self._unique_name(state.name, set())
         self._save_manifest(key, _Upload(name, state.size))
         part.rename(self._folder / name)
-        _fsync_directory(self._folder)
+        fsync_dir(self._folder)
         return msgspec.structs.replace(state, name=name)
 
     def _load_upload(self, key: str) -> ImportFile | None:
@@ -222,7 +226,7 @@ class DiskImportFolder:
 
     def _scan_uploads(self) -> Iterator[ImportFile]:
         """Yield the unfinished uploads, and delete the traces of abandoned and old ones."""
-        for key in {path.stem for path in self._uploads.glob("*")}:
+        for key in {path.name.partition(".")[0] for path in self._uploads.glob("*")}:
             state = self._load_upload(key)
             if state is None or state.changed_at_ms < (self._wall() - UPLOAD_TTL_S) * 1000:
                 self._delete_upload(key)
@@ -234,15 +238,10 @@ class DiskImportFolder:
             return tuple(self._scan_uploads())
 
     def _save_manifest(self, key: str, upload: _Upload) -> None:
-        draft = self._uploads / f"{key}.draft"
-        with draft.open("wb") as file:
-            file.write(msgspec.json.encode(upload))
-            file.flush()
-            os.fsync(file.fileno())
-        draft.rename(self._uploads / f"{key}.json")
+        write_atomically(self._uploads / f"{key}.json", msgspec.json.encode(upload))
 
     def _delete_upload(self, key: str) -> None:
-        for extension in "part", "draft", "json":
+        for extension in "part", f"json{TEMP_SUFFIX}", "json":
             (self._uploads / f"{key}.{extension}").unlink(missing_ok=True)
 
     def _unique_name(self, name: str, reserved: set[str]) -> str:
@@ -288,11 +287,3 @@ def _directory_size(folder: str) -> int:
         os.path.join(directory, name) for directory, _, names in os.walk(folder) for name in names
     )
     return sum(os.lstat(file).st_size for file in files)
-
-
-def _fsync_directory(folder: Path) -> None:
-    fd = os.open(folder, os.O_RDONLY)
-    try:
-        os.fsync(fd)
-    finally:
-        os.close(fd)

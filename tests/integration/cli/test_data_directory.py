@@ -128,8 +128,7 @@ async def test_messages_cannot_imitate_other_output(guild_env: GuildEnv) -> None
     ("password", "said"),
     [
         (PASSWORD.encode("utf-8-sig") + b"\r\n", ""),
-        (PASSWORD.encode("utf-16"), "not UTF-8 text"),
-        (PASSWORD.encode("utf-16-le"), "not UTF-8 text"),
+        (f"{PASSWORD}\r\n".encode("utf-16"), ""),
         (b"caf\xe9 caf\xe9", "not UTF-8 text"),
     ],
 )

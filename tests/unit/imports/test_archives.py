@@ -126,20 +126,23 @@ def test_links_and_paths_that_lead_out_of_a_zip_are_named(tmp_path: Path) -> Non
         assert [loss.reason for loss in archive.losses] == ["file_not_plain"] * 4
 
 
+async def check(folder: Path, data: bytes) -> None:
+    with opened(folder, data) as archive:
+        await archive.verify()
+
+
 @pytest.mark.parametrize("stream", [False, True])
-def test_a_torn_zip_is_read_as_far_as_it_is_whole(tmp_path: Path, stream: bool) -> None:
-    files = {"inner.zip": zipped({"x": b"y"}), "a": b"first", "b": FILES["Export/Café/a.bin"]}
-    data = zipped(files, stream=stream, wide=True)
-    with opened(tmp_path, data[:-30]) as archive:
-        assert (contents(archive), archive.losses) == (files, [])
-    with opened(tmp_path, data[:40_000]) as archive:
-        assert [loss.reason for loss in archive.losses] == ["zip_torn"]
-        assert archive.read_all(archive.find("a"), 99) == b"first"
-        start = bytearray()
-        with pytest.raises(FileUnavailableError, match="file_damaged"):
-            [start.extend(piece) for piece in archive.read(archive.find("b"))]
-        assert len(start) > 30_000
-        assert files["b"].startswith(start)
+async def test_a_torn_or_damaged_zip_is_rejected(tmp_path: Path, stream: bool) -> None:
+    data = zipped(FILES, stream=stream, wide=True)
+    await check(tmp_path, data)
+    inner = zipped({"a.json": b"[]"})
+    with zipfile.ZipFile(nested := io.BytesIO(), "w") as packed:
+        packed.writestr("inner.zip", inner)
+    cut_after_inner = nested.getvalue().partition(inner)[0] + inner
+    zeroed = data[:100_000] + bytes(9) + data[100_009:]
+    for broken in data[:-30], data[:40_000], zeroed, cut_after_inner:
+        with pytest.raises(ImportSourceError, match="zip_torn"):
+            await check(tmp_path, broken)
 
 
 def test_a_damaged_zip_gives_the_right_content_or_a_reason(tmp_path: Path) -> None:
@@ -157,44 +160,9 @@ def test_a_damaged_zip_gives_the_right_content_or_a_reason(tmp_path: Path) -> No
                     pass
 
 
-def test_archives_that_zipfile_rejects_are_still_read(tmp_path: Path) -> None:
-    out, info = io.BytesIO(), zipfile.ZipInfo("a/b")
-    info.extra = b"\x99\x99\xff\0"  # Declares more bytes than it has.
-    with zipfile.ZipFile(out, "w") as packed:
-        packed.writestr(info, b"1")
-    backslash_in_header = zipped({"a/b": b"1"}).replace(b"a/b", b"a\\b", 1)
-    false_utf8_flag = zipped({"é": b"1"}).replace("é".encode(), b"\x82s")
-    for name, data in (
-        ("a/b", out.getvalue()),
-        ("a/b", backslash_in_header),
-        ("és", false_utf8_flag),
-    ):
-        with opened(tmp_path, data) as archive:
-            assert (contents(archive), archive.losses) == ({name: b"1"}, [])
-
-
-def test_one_bad_name_does_not_hide_the_files_of_a_streamed_zip(tmp_path: Path) -> None:
-    class Pipe(io.BytesIO):
-        def seek(self, *_):
-            raise OSError
-
-    with zipfile.ZipFile(pipe := Pipe(), "w") as writer:
-        for name in ("a", "é", "z"):
-            writer.writestr(zipfile.ZipInfo(name), b"1")
-    with opened(tmp_path, pipe.getvalue().replace("é".encode(), b"\x82s")) as archive:
-        assert (contents(archive), archive.losses) == (dict.fromkeys(("a", "és", "z"), b"1"), [])
-
-
-def test_a_bad_checksum_is_reported_after_the_whole_content(tmp_path: Path) -> None:
-    content, received = FILES["Export/Café/a.bin"], bytearray()
-    data = bytearray(zipped({"a": content}))
-    data[data.rindex(b"PK\1\2") + 16] ^= 1
-    with (
-        opened(tmp_path, bytes(data)) as archive,
-        pytest.raises(FileUnavailableError, match="file_damaged"),
-    ):
-        [received.extend(piece) for piece in archive.read(archive.entries[0])]
-    assert received == content
+def test_names_in_utf8_need_no_flag(tmp_path: Path) -> None:
+    with opened(tmp_path, zipped({"QQ": b"1"}).replace(b"QQ", "é".encode())) as archive:
+        assert contents(archive) == {"é": b"1"}
 
 
 def test_an_oversized_directory_is_rejected_before_it_is_parsed(tmp_path: Path) -> None:
@@ -276,8 +244,9 @@ def document(*items: object, indent: int | None = 2) -> str:
 def test_lists_are_read_in_any_encoding(encoding: str, indent: int | None) -> None:
     text = document(*({"n": n, "text": "é€\n    }"} for n in range(3)), indent=indent)
     found, items = listed(text.replace("\n", "\r\n").encode(encoding))
-    assert found == [Item(n, "é€\n    }") for n in range(3)]
-    assert (items.truncated, items.skipped, items.text.used_fallback) == (
+    letters = "\ufffd" if encoding == "cp1252" else "é€"
+    assert found == [Item(n, letters + "\n    }") for n in range(3)]
+    assert (items.truncated, items.skipped, items.text.is_garbled) == (
         False,
         0,
         encoding == "cp1252",

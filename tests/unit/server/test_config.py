@@ -353,11 +353,10 @@ def test_a_file_from_windows_can_be_read(tmp_path: Path):
 
 
 @pytest.mark.parametrize("encoding", ["utf-16", "utf-16-le", "utf-16-be"])
-def test_the_error_names_a_wrong_encoding(encoding: str, tmp_path: Path):
+def test_a_file_from_powershell_is_read(encoding: str, tmp_path: Path):
     mark = "" if encoding == "utf-16" else "\ufeff"
     (tmp_path / "wide.toml").write_text(mark + SETTINGS, encoding=encoding)
-    with pytest.raises(ConfigError, match=r"is saved as UTF-16\. Save it as UTF-8"):
-        load(tmp_path / "wide.toml", {})
+    assert load(tmp_path / "wide.toml", {}).server.name == "Büro"
 
 
 def test_errors_name_the_environment_variable_or_option():

@@ -16,7 +16,7 @@ const KEYS = `
   embed_unfit export_changed export_has_no_channels export_has_other_community export_has_too_many_files
   export_is_data_package export_is_direct_messages export_is_slackdump export_kind_unknown export_lacks_community
   export_line_unreadable export_missing export_not_json export_omissions export_on_other_node export_out_of_order
-  export_outside_folder export_packed_otherwise export_part_missing export_settings export_too_new export_torn
+  export_outside_folder export_packed_otherwise export_part_missing export_settings export_too_new
   export_unreadable export_without_community expression_unavailable fault feed_left_out file_damaged
   file_not_in_export
   file_not_in_source file_not_plain file_too_large file_type_refused file_unreadable files_not_read guild_id_taken
