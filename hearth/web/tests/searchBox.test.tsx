@@ -82,6 +82,10 @@ test("the index has every page, and every setting of the server", () => {
   expect(Object.values(consoleSettings.fields).filter(({ label }) => !labels.includes(label))).toEqual([]);
 });
 
+test("each label that a page lists has a text", async () => {
+  expect((await import("virtual:settings")).unknown).toEqual([]);
+});
+
 const PAGES: [string[], Component][] = [
   ...[...USER_VIEWS].map(([tab, Page]): [string[], Component] => [[`user/${tab}`], Page]),
   ...Object.keys(settings.communityTabs).map((tab): [string[], Component] => [
@@ -95,7 +99,7 @@ const PAGES: [string[], Component][] = [
 /** The names of communities, the filter of a list, and the proof that some forms ask for. */
 const NOT_SETTINGS = /^(Club \d+|Den|Show|Current password)$/;
 
-// If this fails, vite.settings.ts can't follow the label. Pass it to the control as `label={text.name}`.
+// If this fails, add the label to the page's list in labels.ts, and run `make tables`.
 test("the index has the label of each control that the pages show", () => {
   vi.stubGlobal("fetch", () => new Promise(() => undefined));
   vi.stubGlobal("isSecureContext", false);

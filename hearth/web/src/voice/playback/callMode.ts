@@ -1,4 +1,5 @@
 // Tells the device that a call is in progress: a phone that locks its screen may cut off the microphone.
+import { holdWakeLock } from "../../core/voice/wakeLock.ts";
 
 type SessionType = "play-and-record" | "playback" | "auto";
 
@@ -15,21 +16,10 @@ export function overrideSilentSwitch(): () => void {
 
 /** Keep the screen on and route audio as a call, until the returned function is called. */
 export function enterCallMode(): () => void {
-  const controller = new AbortController();
-  const { signal } = controller;
-  const requestWakeLock = async () => {
-    if (document.hidden) return;
-    // Battery savers refuse the lock, and pages without HTTPS have none.
-    const lock = await navigator.wakeLock?.request("screen").catch(() => undefined);
-    if (signal.aborted) await lock?.release();
-    else signal.addEventListener("abort", () => void lock?.release());
-  };
-  // Browsers release the lock whenever the page is hidden.
-  document.addEventListener("visibilitychange", () => void requestWakeLock(), { signal });
-  void requestWakeLock();
+  const releaseWakeLock = holdWakeLock();
   setAudioSession("play-and-record");
   return () => {
-    controller.abort();
+    releaseWakeLock();
     setAudioSession("auto");
   };
 }

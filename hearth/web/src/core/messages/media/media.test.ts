@@ -76,13 +76,8 @@ test("Unicode text reads the same in every encoding, wherever it is cut", () => 
   const text = "a log of the day\nGrüße мир 日本語 🔥";
   for (const newline of ["\n", "\r\n", "\r"]) {
     const saved = text.replace("\n", newline);
-    const utf32 = () => Buffer.from(Uint32Array.from(`\ufeff${saved}`, (char) => char.codePointAt(0) ?? 0).buffer);
-    const files = [saved, `\ufeff${saved}`].flatMap((content) => [
-      Buffer.from(content),
-      Buffer.from(content, "utf16le"),
-      Buffer.from(content, "utf16le").swap16(),
-    ]);
-    for (const file of [...files, utf32(), utf32().swap32()]) {
+    const wide = () => Buffer.from(`\ufeff${saved}`, "utf16le");
+    for (const file of [Buffer.from(saved), Buffer.from(`\ufeff${saved}`), wide(), wide().swap16()]) {
       expect(decodeText(file, false, "windows-1252")).toEqual({ text, isLegacy: false });
       for (let end = 8; end < file.length; end++) {
         expect(text).toContain(decodeText(file.subarray(0, end), true, "windows-1252")?.text);

@@ -39,27 +39,14 @@ export interface DecodedText {
 }
 
 function unicodeEncoding(bytes: Uint8Array): string {
-  const startsWith = (...mark: number[]) => mark.every((byte, index) => bytes[index] === byte);
-  if (startsWith(0xff, 0xfe, 0, 0)) return "utf-32le";
-  if (startsWith(0, 0, 0xfe, 0xff)) return "utf-32be";
-  if (startsWith(0xff, 0xfe)) return "utf-16le";
-  if (startsWith(0xfe, 0xff)) return "utf-16be";
-  // Without a byte order mark, spaces and line breaks give UTF-16 away by their zero byte.
-  const zeros = (parity: number) => bytes.filter((byte, index) => byte === 0 && index % 2 === parity).length;
-  const surplus = zeros(1) - zeros(0);
-  if (Math.abs(surplus) > bytes.length / 40) return surplus > 0 ? "utf-16le" : "utf-16be";
+  if (bytes[0] === 0xff && bytes[1] === 0xfe) return "utf-16le";
+  if (bytes[0] === 0xfe && bytes[1] === 0xff) return "utf-16be";
   return "utf-8";
 }
 
 function decode(bytes: Uint8Array, encoding: string, truncated: boolean): string {
   // A stream holds back a character that was cut in half.
-  if (!encoding.startsWith("utf-32")) return new TextDecoder(encoding).decode(bytes, { stream: truncated });
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  let text = "";
-  for (let offset = 4; offset + 4 <= bytes.length; offset += 4) {
-    text += String.fromCodePoint(Math.min(view.getUint32(offset, encoding.endsWith("le")), 0x10ffff));
-  }
-  return text;
+  return new TextDecoder(encoding).decode(bytes, { stream: truncated });
 }
 
 /** Decode the first bytes of a file. Return null for binary data. */
