@@ -31,7 +31,6 @@ from hearth.core.events.base import Event
 from hearth.core.guilds.audit_log import AuditEntry
 from hearth.core.guilds.bans import Ban, BanSweep
 from hearth.core.guilds.channels import Channel
-from hearth.core.guilds.events import ChannelUpdate
 from hearth.core.guilds.invites import Invite
 from hearth.core.guilds.members import Departure, Member
 from hearth.core.guilds.models import Guild, Snapshot
@@ -124,10 +123,9 @@ from hearth.core.users.settings import DismissedMention, NotificationSettings, P
 from hearth.core.voice.models import Call, StageInstance, VoiceChannel, VoiceState
 from hearth.core.voice.remotes import VoiceRemote
 from hearth.core.voice.soundboard import Sound
-from hearth.core.voice.temporary_channels import derive_temporary_channels
 from hearth.core.webhooks.feeds.models import Feed
 from hearth.core.webhooks.models import Webhook, WebhookUse
-from hearth.core.wire_names import WIRE_NAMES, get_wire_name, wire_name
+from hearth.core.wire_names import get_wire_name, wire_name
 
 
 @wire_name("Loaded")
@@ -394,45 +392,6 @@ _CHANGED_IN_PLACE = {"members", "users", "presences", "recipients"}
 """Tables that are too large to copy at each commit (see `Snapshot`)."""
 
 
-def with_capped_bots(
-    before: Snapshot | None, save: Sequence[Entity], delete: Sequence[Entity]
-) -> Sequence[Entity]:
-    """Extend `save` with the integrations of capped bots whose sponsors change or leave.
-
-    These bots may gain or lose channels. Saving the integration makes every process recompute their
-    visibility.
-    """
-    if before is None or not before.integrations:
-        return save
-    entities = (*save, *delete)
-    changed = {entity.user_id for entity in entities if isinstance(entity, Member)}
-    bot_ids = {entity.bot_id for entity in entities if isinstance(entity, Integration)}
-    unchanged = (
-        integration
-        for integration in before.integrations.values()
-        if integration.bot_id not in bot_ids
-    )
-    return [*save, *(bot for bot in unchanged if bot.user_id in changed)]
-
-
-def with_temporary_channels(
-    before: Snapshot | None,
-    save: Sequence[Entity],
-    delete: Sequence[Entity],
-    events: Sequence[Event],
-) -> tuple[Sequence[Entity], Sequence[Event]]:
-    """Return `save` and `events` with the temporary channels that follow from a change."""
-    if before is None or before.guild is None:
-        return save, events
-    derived = {channel.id: channel for channel in derive_temporary_channels(before, save, delete)}
-    if not derived:
-        return save, events
-    save = [each for each in save if not (type(each) is Channel and each.id in derived)]
-    events = [e for e in events if not (type(e) is ChannelUpdate and e.channel.id in derived)]
-    changed = [each for id, each in derived.items() if before.channels.get(id, each) != each]
-    return [*save, *derived.values()], [*events, *map(ChannelUpdate, changed)]
-
-
 def find_joins(before: Snapshot | None, save: Sequence[Entity]) -> dict[int, Entity]:
     """Return the users who gain access to an aggregate, each with the entity that grants it."""
     joins: dict[int, Entity] = {}
@@ -506,7 +465,7 @@ def apply_commit(before: Snapshot, commit: Commit) -> Snapshot:
 
 
 _TYPES: dict[str, Any] = {
-    WIRE_NAMES[kind]: kind
+    get_wire_name(kind): kind
     for kind in (
         *get_args(Entity),
         DmChannelCreate,
@@ -521,7 +480,7 @@ _TYPES: dict[str, Any] = {
         *EVENTS.values(),
     )
 }
-"""Every type that a commit may carry, by wire name. Each needs `@wire_name`."""
+"""Every type that a commit may carry, by wire name."""
 
 
 _encode = msgspec.msgpack.Encoder().encode

@@ -21,8 +21,6 @@ class ErrorSpec(Struct, frozen=True, gc=False):
     status: int
     text: str
     remedy: str
-    wire_name: str = ""
-    """Identifies the error in RPC responses. Defaults to the name of its constant."""
 
 
 class ApiError(Exception):
@@ -881,9 +879,7 @@ CHANGE_ABANDONED = ErrorSpec(
 )
 
 ERRORS: dict[str, ErrorSpec] = {
-    value.wire_name or name: value
-    for name, value in globals().items()
-    if isinstance(value, ErrorSpec)
+    name: value for name, value in globals().items() if isinstance(value, ErrorSpec)
 }
 """Every error by wire name."""
 

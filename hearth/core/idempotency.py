@@ -5,8 +5,6 @@ from typing import Any
 
 from msgspec import Struct
 
-from hearth.core.wire_names import wire_name
-
 KEY_HEADER = "Idempotency-Key"
 KEY_PATTERN = "^[!-~]{1,255}$"
 
@@ -25,7 +23,6 @@ CHANGE_PARAM = "change_ids"
 RECEIPT_TTL_MS = 90 * 86_400_000
 
 
-@wire_name("Receipt")
 class Receipt(Struct, frozen=True, gc=False, kw_only=True):
     """Proof that a request took effect. It holds no secret, and nothing that a user wrote."""
 

@@ -3,7 +3,7 @@
 import hashlib
 from collections.abc import Awaitable, Callable
 from types import NoneType
-from typing import Any, TypeVar, get_args, get_origin, get_type_hints
+from typing import Any, Literal, TypeVar, get_args, get_origin, get_type_hints
 
 from msgspec import Struct
 
@@ -177,8 +177,8 @@ def operation(
     needs: int = 0,
     rate: Rate = DEFAULT_RATE,
     bucket: str | None = None,
-    commits: bool = False,
-    releases_lock: bool = False,
+    lock: Literal["call", "batches"] | None = None,
+    runs_on: Literal["leader", "any_leader", "any_worker"] | Affinity = "leader",
     status: int | None = None,
     body_bytes: int = MAX_BODY_BYTES,
     files: int = 0,
@@ -186,45 +186,42 @@ def operation(
     oauth: str = "",
     quiet: bool = False,
     per_session: bool = False,
-    anywhere: bool = False,
-    any_leader: bool = False,
-    affinity: Affinity | None = None,
     text_type: str = "text/plain",
     extension: bool = False,
     retry: Creation | Action | None = None,
 ) -> Callable[[HandlerT], HandlerT]:
     """Declare the function below as an operation.
 
-    `name` is the wire name: the operation ID, the RPC method and the default rate limit bucket. It
-    is required without a `path`. Otherwise it defaults to the function's name, which is Discord's
-    operation ID if Discord has the route. `extension` marks a route that Discord's specification
-    lacks.
+    The function's name is the operation ID, the RPC method and the default rate limit bucket. It is
+    Discord's operation ID if Discord has the route, and `name` keeps it through a rename.
+    `extension` marks a route that Discord's specification lacks.
 
     The type of the first parameter is the scope. `body` and `query` are the request's Structs, and
-    the other parameters come from the path. `needs` are permissions. With `commits`, the dispatcher
-    holds the lock of the aggregate. Operations with the same `bucket` share a rate limit. `files`
-    is the permission for files in the body; without it, files are rejected. With `creates`, a
-    result that is `Created` has the status 201. `oauth` is the OAuth2 scope that a Bearer token
-    needs; without it, Bearer tokens are rejected. With `quiet`, responses have the headers of the
-    rate limit only once it is reached: libraries expect no limit there. `text_type` is the content
-    type of a response that is a str. `retry` says how a POST answers a repeated `Idempotency-Key`.
+    the other parameters come from the path. `needs` are permissions. Operations with the same
+    `bucket` share a rate limit. `files` is the permission for files in the body; without it, files
+    are rejected. With `creates`, a result that is `Created` has the status 201. `oauth` is the
+    OAuth2 scope that a Bearer token needs; without it, Bearer tokens are rejected. With `quiet`,
+    responses have the headers of the rate limit only once it is reached: libraries expect no limit
+    there. `text_type` is the content type of a response that is a str. `retry` says how a POST
+    answers a repeated `Idempotency-Key`.
 
     With `per_session`, each token has its own rate limit and the global one doesn't apply, so that
     an intruder can't use up the owner's.
 
-    An operation that uses `follow_up_in_batches` declares `releases_lock`. Such operations run one
-    at a time in each guild, while other calls get the lock between two batches.
+    An operation that commits needs `lock`. With "call", the dispatcher holds the aggregate's lock
+    throughout. "batches" is for `follow_up_in_batches`: such operations run one at a time in each
+    guild, while other calls get the lock between two batches.
 
-    With `anywhere`, any worker may run the operation on its copy of the aggregate. Such an
-    operation changes nothing. It reads only the snapshot, users, SQL, and the methods of the log
-    that `net/cluster/remote_log.py` has.
+    `runs_on` chooses the process:
 
-    In a cluster, the coordinator runs the operations that have no aggregate. With `any_leader`,
-    every leader can, so the handler must not rely on a lock or on state in memory. Workers spread
-    such calls by client address, or send them to the leader of the aggregate that `affinity` finds.
+    - "leader": the aggregate's leader, or the coordinator if there is no aggregate.
+    - "any_worker": any worker, on its copy of the aggregate. The handler changes nothing, and reads
+      only the snapshot, users, SQL, and the log's methods in `net/cluster/remote_log.py`.
+    - "any_leader": a leader that follows from the client's address. The handler has no aggregate,
+      and must not rely on a lock or on state in memory.
+    - A function: like "any_leader", but the leader of the aggregate that it finds.
     """
-    if not path and not name:
-        raise ValueError("an operation without a path needs a name")
+    affinity = None if isinstance(runs_on, str) else runs_on
 
     def declare(handler: HandlerT) -> HandlerT:
         operation_id = name or handler.__name__
@@ -244,8 +241,8 @@ def operation(
             needs=needs,
             rate=rate,
             bucket=hashlib.sha256((bucket or operation_id).encode()).hexdigest()[:16],
-            commits=commits,
-            releases_lock=releases_lock,
+            commits=lock is not None,
+            releases_lock=lock == "batches",
             parameters={p: hints[p] for p in parameters if p not in ("body", "query")},
             body=body,
             body_is_list=get_origin(hints.get("body")) is list,
@@ -260,8 +257,8 @@ def operation(
             oauth=oauth,
             quiet=quiet,
             per_session=per_session,
-            anywhere=anywhere,
-            any_leader=any_leader or affinity is not None,
+            anywhere=runs_on == "any_worker",
+            any_leader=runs_on == "any_leader" or affinity is not None,
             affinity=affinity,
             text_type=text_type,
             extension=extension,

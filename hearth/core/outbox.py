@@ -2,8 +2,6 @@
 
 from msgspec import Struct
 
-from hearth.core.wire_names import wire_name
-
 BATCH_PARAM = "is_batch"
 """Marks a step as part of a large change. If it returns True, it has work left and runs again."""
 
@@ -12,7 +10,6 @@ RESTORE_MEMBERS = "restore_members"
 """While one of these two steps is pending, members can still have a deleted role."""
 
 
-@wire_name("OutboxEntry")
 class OutboxEntry(Struct, frozen=True, kw_only=True):
     """A pending call of an internal operation."""
 
@@ -37,7 +34,6 @@ class AffectedUsers(Struct):
     user_ids: list[int]
 
 
-@wire_name("StreamPosition")
 class StreamPosition(Struct, frozen=True, gc=False, kw_only=True):
     """How far a worker must have read a user's topic to know of all their stored changes."""
 

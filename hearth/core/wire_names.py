@@ -1,22 +1,18 @@
-"""Stable names for classes that other processes and API clients identify by name."""
+"""Keeps the names of renamed classes that commits carry."""
 
 from collections.abc import Callable
 from typing import TypeVar
 
 C = TypeVar("C", bound=type)
 
-WIRE_NAMES: dict[type, str] = {}
-"""The explicit wire name of each class that has one."""
+_PINNED: dict[type, str] = {}
 
 
 def wire_name(name: str) -> Callable[[C], C]:
-    """Set a class's name in commits and in the OpenAPI document. Subclasses do not inherit it.
-
-    The class can then be renamed or moved, but `name` must never change.
-    """
+    """Pin the name that a class had before a rename. Subclasses do not inherit it."""
 
     def register(cls: C) -> C:
-        WIRE_NAMES[cls] = name
+        _PINNED[cls] = name
         return cls
 
     return register
@@ -24,4 +20,4 @@ def wire_name(name: str) -> Callable[[C], C]:
 
 def get_wire_name(cls: type) -> str:
     """Return a class's wire name, which defaults to its Python name."""
-    return WIRE_NAMES.get(cls) or cls.__name__
+    return _PINNED.get(cls) or cls.__name__

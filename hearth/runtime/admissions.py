@@ -1,6 +1,6 @@
 """Finds the members whom a commit admits, so that they get the guild's greeting.
 
-`GuildScope.commit` calls this, so it covers joins, accepted rules and every other end of a hold.
+This is a commit rule, so it covers joins, accepted rules and every other end of a hold.
 """
 
 from collections.abc import Sequence
@@ -14,7 +14,7 @@ from hearth.runtime.outbox import Step
 
 
 def greeting_steps(
-    before: Snapshot, save: Sequence[Entity], store_only: Sequence[Entity]
+    before: Snapshot, save: Sequence[Entity], store_only: Sequence[object]
 ) -> list[Step]:
     """Return the step that greets the members who join or are released, if there is a greeting."""
     guild = before.guild

@@ -3,7 +3,7 @@
 import asyncio
 import logging
 from collections.abc import AsyncGenerator, Callable, Sequence
-from contextlib import asynccontextmanager
+from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from typing import TypeVar
 
 import msgspec
@@ -36,16 +36,28 @@ BATCH_SIZE = 500
 """Maximum number of members that one batch changes."""
 
 
-@asynccontextmanager
-async def follow_up(
+def follow_up(
     scope: Scope, *steps: Step, background: bool = False, name: str = "follow-up"
-) -> AsyncGenerator[list[OutboxEntry]]:
-    """Yield entries to store with the block's first write, and run them after the block.
+) -> AbstractAsyncContextManager[list[OutboxEntry]]:
+    """Like a commit's `then`, for a block whose first write stores the yielded entries.
 
-    A step never fails the call. The block may replace entries in the list, or remove them.
+    The block may replace entries in the list, or remove them.
     """
-    runtime, outbox = scope.runtime, scope.runtime.outbox
-    claimed = outbox.claim(scope.aggregate.id, steps)
+    return run_after(scope.runtime, scope.aggregate.id, steps, background=background, name=name)
+
+
+@asynccontextmanager
+async def run_after(
+    runtime: Runtime,
+    aggregate_id: int,
+    steps: Sequence[Step],
+    *,
+    background: bool = False,
+    name: str = "follow-up",
+) -> AsyncGenerator[list[OutboxEntry]]:
+    """Yield the steps' entries, and run them after the block. A step never fails the call."""
+    outbox = runtime.outbox
+    claimed = outbox.claim(aggregate_id, steps)
     entries = [*claimed]
     with outbox.attempt(claimed):
         yield entries
@@ -64,7 +76,7 @@ async def follow_up(
 async def follow_up_in_batches(
     scope: Scope, steps: Sequence[Step]
 ) -> AsyncGenerator[list[OutboxEntry]]:
-    """Like `follow_up`, for work that grows with a guild. The operation declares `releases_lock`.
+    """Like `follow_up`, for work that grows with a guild. The operation has `lock="batches"`.
 
     The block's commit decides the change. Each step then takes the lock for one batch, so other
     calls get their turn, and the scope is outdated afterward.
@@ -72,7 +84,7 @@ async def follow_up_in_batches(
     runtime, outbox = scope.runtime, scope.runtime.outbox
     if steps and not scope.aggregate.call_state.batch_lock.locked():
         # A retry of the request would take the released lock, and then wait for this call.
-        raise RuntimeError("an operation with batches must declare releases_lock")
+        raise RuntimeError('an operation with batches must declare lock="batches"')
     entries = outbox.claim(scope.aggregate.id, steps)
     with outbox.attempt(entries):
         yield entries

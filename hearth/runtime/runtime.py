@@ -12,8 +12,7 @@ Choose the write method by where the data lives:
 - `commit`: in SQL and in a snapshot, such as a role. Requires the aggregate's lock.
 - `append`: in the message log, such as a message or a reaction.
 - `save`: in SQL and in the caches, such as a token.
-- `write`: only in SQL.
-- `write_and_notify`: only in SQL, with events for single users.
+- `write`: only in SQL, optionally with events for single users.
 - `publish`: only in memory, such as a voice state.
 - `notify_user`: nowhere. It only sends an event, from any leader.
 """
@@ -37,14 +36,11 @@ from hearth.core.commits import (
     apply_commit,
     find_joins,
     share_empty_tables,
-    with_capped_bots,
     with_left_threads,
-    with_temporary_channels,
 )
 from hearth.core.encryption import NONCE_BYTES, seal, seal_ticket
 from hearth.core.errors import SHUTTING_DOWN, STORAGE_FULL, ApiError
 from hearth.core.events.base import Event
-from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.models import Guild, Snapshot
 from hearth.core.guilds.partial import borrow_members
 from hearth.core.ids import SnowflakeGenerator
@@ -92,13 +88,14 @@ from hearth.runtime.caches.sanctions import SanctionCache, standing_changes
 from hearth.runtime.caches.tokens import TokenCache
 from hearth.runtime.caches.users import UserCache
 from hearth.runtime.caches.webhooks import WebhookCache
+from hearth.runtime.change import Change, GuildCall
 from hearth.runtime.clock_watch import ClockWatch
 from hearth.runtime.counters import PersistentCounters
 from hearth.runtime.expiry_clock import ExpiryClock
 from hearth.runtime.jobs import PartitionJobs
 from hearth.runtime.load import LoadTracker
 from hearth.runtime.metadata import MetadataStore
-from hearth.runtime.outbox import Outbox
+from hearth.runtime.outbox import Outbox, Step
 from hearth.runtime.overload import LoadShedder
 from hearth.runtime.partitions import LedPartitions
 from hearth.runtime.preload import Preload
@@ -162,6 +159,10 @@ CommitReceiver = Callable[[Aggregate | None, VisibilityIndex | None, Commit], No
 """A commit callback. Takes the aggregate, its views before the commit, and the commit."""
 
 
+ApplyRules = Callable[["Runtime", Change, Sequence[Step]], AbstractAsyncContextManager[None]]
+"""The type of `commit_rules.apply_rules`, which knows the features that this module doesn't."""
+
+
 class Runtime:
     """The state of one process: its aggregates, stores, caches and settings."""
 
@@ -177,6 +178,7 @@ class Runtime:
         clock: Clock,
         ids: SnowflakeGenerator,
         tasks: BackgroundTasks,
+        apply_rules: ApplyRules,
         settings: RuntimeSettings | None = None,
         search: SearchIndex | None = None,
         search_shards: ShardFiles | None = None,
@@ -192,6 +194,7 @@ class Runtime:
         leads_all = isinstance(placement, LocalPlacement)
         self.is_leader = leads_all or partitions is not None
         """Whether this process writes to the stores. Otherwise it is a worker."""
+        self._apply_rules = apply_rules
         self.has_peers = partitions is not None
         """Whether this process is a leader in a cluster, where there can be others."""
         self.has_workers = self.has_peers
@@ -622,40 +625,58 @@ class Runtime:
     async def commit(
         self,
         aggregate: Aggregate,
-        save: Sequence[Entity],
-        delete: Sequence[Entity],
-        events: Sequence[Event],
+        *,
+        save: Sequence[Entity] = (),
+        delete: Sequence[Entity] = (),
+        events: Sequence[Event] = (),
         store_only: Sequence[Entity | Precondition] = (),
         hide: Sequence[Entity] = (),
+        then: Sequence[Step] = (),
+        call: GuildCall | None = None,
     ) -> None:
         """Store a change in one SQL transaction, then publish it with its events.
 
         The caller must hold the aggregate's lock. Objects in `store_only` join the transaction but
         are not published, because no process caches them. Objects in `hide` are published as
-        deleted, but their rows are retained for undo.
+        deleted, but their rows are retained for undo. The steps in `then` run afterward, and are
+        retried until they succeed. `commit_rules.py` adds the change's consequences.
         """
         if not aggregate.call_state.lock.locked():
             raise RuntimeError("a commit needs the lock of its aggregate")
+        change = Change(
+            aggregate=aggregate,
+            save=save,
+            delete=delete,
+            hide=hide,
+            events=events,
+            store_only=store_only,
+            call=call,
+        )
+        async with self._apply_rules(self, change, then):
+            await self._store(change)
+
+    async def _store(self, change: Change) -> None:
         if self._commits_ended:
             raise ApiError(SHUTTING_DOWN, headers={"Retry-After": "1"})
+        aggregate = change.aggregate
         epoch, partition = self.require_led(aggregate), partition_of(aggregate.id)
-        save, events = with_temporary_channels(aggregate.snapshot, save, [*delete, *hide], events)
         self.partitions.writes[partition] += 1
 
         async def store_and_publish() -> Exception | None:
             try:
-                removed = [row for row in (*delete, *hide) if type(row) is not OutboxEntry]
-                all_saved = with_capped_bots(aggregate.snapshot, save, removed)
-                user_ids = {event.user_id for event in events if event.to == "user"}
-                user_ids.update(find_joins(aggregate.snapshot, all_saved))
-                change = Commit(aggregate.id, epoch, 1, save, removed)
-                async with self.account_guard(change), self.commit_guard(aggregate.id):
+                removed = [row for row in change.removed if type(row) is not OutboxEntry]
+                published = [*change.save, *change.publish_only]
+                user_ids = {event.user_id for event in change.events if event.to == "user"}
+                user_ids.update(find_joins(aggregate.snapshot, published))
+                commit = Commit(aggregate.id, epoch, 1, change.save, removed)
+                async with self.account_guard(commit), self.commit_guard(aggregate.id):
                     with self.outbox.announcing(aggregate.id, user_ids) as entries:
-                        await self.write([*save, *store_only, *entries], delete)
-                        all_events = with_left_threads(aggregate.snapshot, removed, events)
-                        self._publish(aggregate, epoch, all_saved, removed, all_events)
-                if any(type(each) is Channel and each.temporary for each in save):
-                    self.voice.temporary_channel_saved.set()
+                        rows = [*change.save, *change.store_only, *entries]
+                        await self.write(rows, change.delete)
+                        events = with_left_threads(aggregate.snapshot, removed, change.events)
+                        self._publish(aggregate, epoch, published, removed, events)
+                for callback in change.on_stored:
+                    callback()
             except (ApiError, ConflictError) as exc:
                 return exc  # Raising would log an expected error as a failed task.
             finally:
@@ -678,12 +699,25 @@ class Runtime:
         return True
 
     async def write(
-        self, save: Sequence[Entity | Precondition], delete: Sequence[Entity] = ()
+        self,
+        save: Sequence[Entity | Precondition],
+        delete: Sequence[Entity] = (),
+        *,
+        events: Sequence[Event] = (),
     ) -> None:
-        """Store objects that no process caches. Publishes nothing and needs no lock.
+        """Store objects that no process caches, without a lock. Each event is for one user.
 
         Like every write method, it raises a 503 if the disk is full.
         """
+        # The entries keep a crash between the write and the events from leaving a session stale.
+        with self.outbox.announcing(0, {event.user_id for event in events}) as entries:
+            await self._write_rows([*save, *entries], delete)
+            for event in events:
+                self.notify_user(event)
+
+    async def _write_rows(
+        self, save: Sequence[Entity | Precondition], delete: Sequence[Entity]
+    ) -> None:
         pending = pending_receipt.get()
         receipt = None if pending is None else pending.match(save)
         try:
@@ -698,13 +732,6 @@ class Runtime:
         finally:
             self._preload.invalidate(save, delete)
             self._invalidate_written((*save, *delete))
-
-    async def write_and_notify(self, save: Sequence[Entity], events: Sequence[Event]) -> None:
-        """Like `write` and then `notify_user`, but a crash in between leaves no session stale."""
-        with self.outbox.announcing(0, {event.user_id for event in events}) as entries:
-            await self.write([*save, *entries])
-            for event in events:
-                self.notify_user(event)
 
     def _invalidate_written(self, rows: Sequence[Entity | Precondition]) -> None:
         self.sanctions.invalidate(rows)

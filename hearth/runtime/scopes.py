@@ -50,12 +50,9 @@ from hearth.core.permissions import (
 )
 from hearth.core.rate_limits import Rate
 from hearth.core.threads.models import Thread
-from hearth.core.voice.temporary_channels import with_moderated_fields
-from hearth.runtime.admissions import greeting_steps
 from hearth.runtime.aggregate import Aggregate
-from hearth.runtime.moderation.offboarding import offboard
-from hearth.runtime.moderation.role_offers import give_auto_role_on_release, stale_reaction_steps
-from hearth.runtime.moderation.undo import record_commit
+from hearth.runtime.change import GuildCall
+from hearth.runtime.outbox import Step
 from hearth.runtime.rate_limits import PERSISTENT_WINDOW_S, count_call, refund_call
 from hearth.runtime.rollback import RollbackStack
 from hearth.runtime.runtime import Runtime
@@ -221,9 +218,17 @@ class RelationshipScope(Scope):
         delete: Sequence[Entity] = (),
         events: Sequence[Event] = (),
         store_only: Sequence[Entity] = (),
+        then: Sequence[Step] = (),
     ) -> None:
         """Commit a change and notify both users. See `Runtime.commit`."""
-        await self.runtime.commit(self.aggregate, save, delete, events, store_only)
+        await self.runtime.commit(
+            self.aggregate,
+            save=save,
+            delete=delete,
+            events=events,
+            store_only=store_only,
+            then=then,
+        )
 
 
 class SystemScope(Scope):
@@ -424,6 +429,7 @@ class GuildScope(Scope):
         events: Sequence[Event] = (),
         store_only: Sequence[Entity] = (),
         hide: Sequence[Entity] = (),
+        then: Sequence[Step] = (),
         recorded: bool = False,
     ) -> None:
         """Commit and publish a change with its audit entries. See `Runtime.commit`.
@@ -431,30 +437,24 @@ class GuildScope(Scope):
         The change is recorded for undo, unless the caller has already `recorded` it in
         `store_only`.
         """
-        entries = [self.audit_entry(draft) for draft in audit]
-        before, removed = self.aggregate.snapshot or self.snapshot, [*delete, *hide]
-        if entries and not recorded:
-            rows = await record_commit(self.runtime, before, entries, save, removed)
-            store_only = [*store_only, *self.group_actions(rows)]
-        save = [with_moderated_fields(before, each, self.caller.user_id) for each in save]
-        save, events = await give_auto_role_on_release(self.runtime, before, save, events)
-        extra = await offboard(self.runtime, before, entries, save, removed)
-        save, store_only, events = (
-            [*save, *extra.save],
-            [*store_only, *extra.store_only],
-            [*events, *extra.events],
+        call = GuildCall(
+            before=self.aggregate.snapshot or self.snapshot,
+            caller_id=self.caller.user_id,
+            audit_entries=[self.audit_entry(draft) for draft in audit],
+            is_recorded=recorded,
+            group_actions=self.group_actions,
+            message_id=self.params.get("message_id"),
         )
-        steps = greeting_steps(before, save, store_only)
-        steps += stale_reaction_steps(before, save, removed, self.params.get("message_id"))
-        with self.runtime.outbox.delegating(self.aggregate.id, steps) as follow_ups:
-            await self.runtime.commit(
-                self.aggregate,
-                [*save, *entries],
-                delete,
-                [*events, *(AuditLogEntryCreate(entry) for entry in entries)],
-                [*store_only, *follow_ups],
-                hide,
-            )
+        await self.runtime.commit(
+            self.aggregate,
+            save=save,
+            delete=delete,
+            events=events,
+            store_only=store_only,
+            hide=hide,
+            then=then,
+            call=call,
+        )
 
     def action_group(self) -> int:
         """Return the group of this request's undoable actions."""

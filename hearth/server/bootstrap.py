@@ -19,6 +19,7 @@ from hearth.core.ports.workers import CommitBus, LocalPlacement, Placement
 from hearth.runtime.bus import MemoryBus
 from hearth.runtime.checked_clock import CheckedClock
 from hearth.runtime.clock_watch import load_history
+from hearth.runtime.commit_rules import apply_rules
 from hearth.runtime.future_ids import starting_id
 from hearth.runtime.partitions import LedPartitions
 from hearth.runtime.runtime import Runtime
@@ -96,6 +97,7 @@ async def open_runtime(
         stack.push_async_callback(tasks.close)
         stack.push_async_callback(stores.log.end_writes)
         runtime = Runtime(
+            apply_rules=apply_rules,
             metadata=admitted.metadata,
             log=stores.log,
             blobs=stores.files.blobs,

@@ -12,7 +12,6 @@ from msgspec import Struct, defstruct
 from hearth.core.commits import _TYPES
 from hearth.core.events.base import Event
 from hearth.core.guilds.channel_table import _SparseChannel
-from hearth.core.operations import operation
 from tests.compatibility.inventory import (
     COLLECTORS,
     GOLDEN,
@@ -66,11 +65,6 @@ def test_every_event_is_a_commit_type() -> None:
     """An unregistered event, or a duplicate wire name, would make other workers reload."""
     events = {cls for cls in find_leaf_classes(Event) if cls.__module__.startswith("hearth.")}
     assert events <= {*_TYPES.values()}
-
-
-def test_an_internal_operation_needs_a_wire_name() -> None:
-    with pytest.raises(ValueError, match="needs a name"):
-        operation()
 
 
 @pytest.mark.parametrize("array_like", [False, True])

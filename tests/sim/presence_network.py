@@ -17,6 +17,7 @@ from hearth.core.users.presence import PresencePut, SessionPresence
 from hearth.net.cluster.presence.relay import ProcessReport
 from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.bus import MemoryBus
+from hearth.runtime.commit_rules import apply_rules
 from hearth.runtime.partitions import LedPartitions
 from hearth.runtime.presence.uplink import PresenceUplink
 from hearth.runtime.runtime import Runtime
@@ -41,6 +42,7 @@ class SimulatedProcess:
     def __init__(self, node: "SimulatedNode", partitions: Iterable[int] | None = None) -> None:
         is_leader = partitions is not None
         self.runtime = Runtime(
+            apply_rules=apply_rules,
             **dict.fromkeys(("metadata", "blobs", "images", "ids"), _UNUSED),
             log=MemoryLog(wall=node.wall),
             bus=MemoryBus(),

@@ -48,7 +48,7 @@ async def get_application_emoji(
 @operation(
     "POST",
     PATH,
-    commits=True,
+    lock="call",
     status=201,
     body_bytes=IMAGE_BODY_BYTES,
     retry=refetch(ApplicationEmoji, get_application_emoji),
@@ -77,7 +77,7 @@ async def create_application_emoji(
     return (await _serialize_emojis(scope, emoji))[0]
 
 
-@operation("PATCH", f"{PATH}/{{emoji_id}}", commits=True)
+@operation("PATCH", f"{PATH}/{{emoji_id}}", lock="call")
 async def update_application_emoji(
     scope: ApplicationScope, application_id: int, emoji_id: int, body: ApplicationEmojiPatch
 ) -> EmojiObject:
@@ -92,7 +92,7 @@ async def update_application_emoji(
     return (await _serialize_emojis(scope, emoji))[0]
 
 
-@operation("DELETE", f"{PATH}/{{emoji_id}}", commits=True)
+@operation("DELETE", f"{PATH}/{{emoji_id}}", lock="call")
 async def delete_application_emoji(
     scope: ApplicationScope, application_id: int, emoji_id: int
 ) -> None:

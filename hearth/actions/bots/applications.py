@@ -42,13 +42,13 @@ def with_new_key_pair(runtime: Runtime, application: Application) -> Application
     )
 
 
-@operation(name="make_application_keys", commits=True)
+@operation(lock="call")
 async def make_application_keys(scope: SystemUserScope) -> None:
     """Generate the key pair for an application that an older version created without one."""
     application = await scope.runtime.metadata.bot_application(int(scope.params["user_id"]))
     if application is not None and application.public_key is None:
         with_keys = with_new_key_pair(scope.runtime, application)
-        await scope.runtime.commit(scope.aggregate, [with_keys], [], [])
+        await scope.runtime.commit(scope.aggregate, save=[with_keys])
 
 
 async def serialize_application(runtime: Runtime, application: Application) -> ApplicationObject:
@@ -60,7 +60,6 @@ async def serialize_application(runtime: Runtime, application: Application) -> A
     return application_object(application, bot, owner, len(guilds))
 
 
-# On a crash: the callee makes the whole change.
 async def ensure_key_pair(runtime: Runtime, application: Application) -> Application:
     """Return the application, generating its key pair if needed.
 
@@ -103,9 +102,7 @@ async def get_application(scope: ApplicationScope, application_id: int) -> Appli
     )
 
 
-@operation(
-    "PATCH", "/applications/@me", commits=True, rate=UPDATE_RATE, body_bytes=IMAGE_BODY_BYTES
-)
+@operation("PATCH", "/applications/@me", lock="call", rate=UPDATE_RATE, body_bytes=IMAGE_BODY_BYTES)
 async def update_my_application(scope: BotScope, body: ApplicationPatch) -> ApplicationObject:
     """Update the calling bot's application."""
     return await _update(scope, await _get_own_application(scope), body)
@@ -114,7 +111,7 @@ async def update_my_application(scope: BotScope, body: ApplicationPatch) -> Appl
 @operation(
     "PATCH",
     "/applications/{application_id}",
-    commits=True,
+    lock="call",
     rate=UPDATE_RATE,
     body_bytes=IMAGE_BODY_BYTES,
 )
@@ -151,7 +148,9 @@ async def _update(scope: Scope, before: Application, body: ApplicationPatch) -> 
             delete += change.delete
     if after != before:
         rows = [*images, *(event.row for event in events)]
-        await runtime.commit(scope.aggregate, [after], delete, events, rows)
+        await runtime.commit(
+            scope.aggregate, save=[after], delete=delete, events=events, store_only=rows
+        )
     return await serialize_application(runtime, after)
 
 

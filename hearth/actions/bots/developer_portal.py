@@ -102,7 +102,7 @@ async def get_application_allowance(scope: HumanScope) -> ApplicationAllowance:
 @operation(
     "POST",
     "/applications",
-    commits=True,
+    lock="call",
     status=201,
     rate=CREATE_RATE,
     extension=True,
@@ -127,7 +127,6 @@ async def create_application(scope: HumanScope, body: ApplicationCreate) -> Appl
     return await serialize_application(runtime, application)
 
 
-# On a crash: the callee makes the whole change.
 @operation("POST", f"{PATH}/delete", extension=True)
 async def delete_application(
     scope: ApplicationOwnerScope, application_id: int, body: PasswordForm
@@ -138,7 +137,6 @@ async def delete_application(
     await dispatch(scope.runtime, handler, SYSTEM, {"user_id": scope.application.bot_id})
 
 
-# On a crash: the callee makes the whole change.
 @operation("PATCH", f"{PATH}/bot", body_bytes=IMAGE_BODY_BYTES, extension=True)
 async def update_application_bot(
     scope: ApplicationOwnerScope, application_id: int, body: BotPatch
@@ -158,7 +156,7 @@ async def reset_application_token(
     await reauthenticate(scope, body.password)
     event = await build_application_event(scope, "bot_token_reset", scope.application)
     token = await rotate_bot_token(scope.runtime, scope.application.bot_id)
-    await scope.runtime.write_and_notify([event.row], [event])
+    await scope.runtime.write([event.row], events=[event])
     return token
 
 
@@ -168,7 +166,7 @@ async def rotate_bot_token(runtime: Runtime, bot_id: int) -> BotTokenObject:
     return await dispatch(runtime, replace_tokens, SYSTEM, {"user_id": bot_id})
 
 
-@operation(name="replace_tokens", commits=True)
+@operation(lock="call")
 async def replace_tokens(scope: SystemUserScope) -> BotTokenObject:
     """Replace a bot's tokens atomically, under its aggregate lock."""
     runtime, bot_id = scope.runtime, int(scope.params["user_id"])
@@ -182,7 +180,7 @@ async def replace_tokens(scope: SystemUserScope) -> BotTokenObject:
     return BotTokenObject(text)
 
 
-@operation("POST", f"{PATH}/reset", commits=True, extension=True, retry=Action())
+@operation("POST", f"{PATH}/reset", lock="call", extension=True, retry=Action())
 async def reset_application_secret(
     scope: ApplicationOwnerScope, application_id: int, body: PasswordForm
 ) -> ClientSecretObject:
@@ -191,5 +189,7 @@ async def reset_application_secret(
     secret = secrets.token_urlsafe(24)
     after = replace(scope.application, secret_hash=hash_client_secret(secret))
     event = await build_application_event(scope, "app_secret_reset", after)
-    await scope.runtime.commit(scope.aggregate, [after], [], [event], [event.row])
+    await scope.runtime.commit(
+        scope.aggregate, save=[after], events=[event], store_only=[event.row]
+    )
     return ClientSecretObject(secret)

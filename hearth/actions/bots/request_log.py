@@ -169,7 +169,7 @@ async def _flush(runtime: Runtime, application_id: int) -> None:
             await dispatch(runtime, append_request_log, SYSTEM, params, RequestLogBatch(entries))
 
 
-@operation(name="store_refusals", commits=True)
+@operation(name="store_refusals", lock="call")
 async def append_request_log(scope: SystemUserScope, body: RequestLogBatch) -> None:
     """Append entries to a request log, under the bot's aggregate lock."""
     runtime, application_id = scope.runtime, int(scope.params["user_id"])
@@ -186,7 +186,7 @@ async def get_request_log(scope: ApplicationScope, application_id: int) -> list[
     return list(merge_log_entries([*pending, *(log.refusals if log else ())]))
 
 
-@operation("DELETE", PATH, commits=True, extension=True)
+@operation("DELETE", PATH, lock="call", extension=True)
 async def clear_request_log(scope: ApplicationScope, application_id: int) -> None:
     """Clear an application's request log."""
     scope.runtime.applications.pending_log_entries.pop(application_id, None)

@@ -25,7 +25,7 @@ async def get_auto_role(scope: GuildScope) -> AutoRoleObject:
     return await _render(scope, scope.guild.auto_role or AutoRole())
 
 
-@operation("PUT", PATH, needs=P.MANAGE_GUILD | P.MANAGE_ROLES, commits=True, extension=True)
+@operation("PUT", PATH, needs=P.MANAGE_GUILD | P.MANAGE_ROLES, lock="call", extension=True)
 async def put_auto_role(scope: GuildScope, body: AutoRolePut) -> AutoRoleObject:
     """Set the role that members get once they are let in. It is given in the caller's name."""
     snapshot, role_id = scope.snapshot, body.role_id

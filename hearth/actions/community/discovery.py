@@ -74,7 +74,7 @@ async def get_guild_preview(scope: GuildVisitorScope) -> GuildPreviewObject:
 
 
 @operation(
-    "PUT", "/guilds/{guild_id}/members/@me", commits=True, rate=Rate(10, per=60), extension=True
+    "PUT", "/guilds/{guild_id}/members/@me", lock="call", rate=Rate(10, per=60), extension=True
 )
 async def join_listed_guild(scope: GuildVisitorScope) -> JoinedObject:
     """Join a listed guild. Bans, rules, questions and raid protection apply as with an invite."""
@@ -84,7 +84,6 @@ async def join_listed_guild(scope: GuildVisitorScope) -> JoinedObject:
     return JoinedObject(guild_id=str(scope.guild.id), is_member=member is not None)
 
 
-# On a crash: the step only reads.
 @operation("GET", "/discoverable-guilds", rate=Rate(20, per=10), extension=True)
 async def list_discoverable_guilds(scope: HumanScope, query: DiscoveryQuery) -> ListedGuildsObject:
     """Return listed guilds, largest first.
@@ -112,7 +111,7 @@ async def list_discoverable_guilds(scope: HumanScope, query: DiscoveryQuery) -> 
     )
 
 
-@operation(name="list_loaded_guilds", any_leader=True)
+@operation(runs_on="any_leader")
 async def list_loaded_guilds(scope: SystemScope, body: GuildSelection) -> list[ListedGuildObject]:
     """Render those of the guilds that this leader has in memory, with their live counts."""
     return [
@@ -122,7 +121,6 @@ async def list_loaded_guilds(scope: SystemScope, body: GuildSelection) -> list[L
     ]
 
 
-# On a crash: the step only reads.
 @operation("GET", "/stage-instances", rate=Rate(20, per=10), extension=True)
 async def list_live_stages(scope: HumanScope) -> list[LiveStageObject]:
     """List live stages in the caller's guilds and public stages in listed guilds, busiest first.
@@ -139,7 +137,7 @@ async def list_live_stages(scope: HumanScope) -> list[LiveStageObject]:
     return _busiest([stage for part in parts for stage in part])
 
 
-@operation(name="find_live_stages", any_leader=True)
+@operation(runs_on="any_leader")
 async def find_live_stages(
     scope: SystemScope, caller_id: int, body: GuildSelection
 ) -> list[LiveStageObject]:

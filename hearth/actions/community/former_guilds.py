@@ -47,7 +47,6 @@ async def list_my_former_guilds(scope: UserScope) -> FormerGuildsObject:
     return await describe_former_guilds(scope.runtime, actions)
 
 
-# On a crash: the callee makes the whole change.
 @operation("POST", _PATH + "/{guild_id}/restore", rate=Rate(10, per=60), extension=True)
 async def restore_my_former_guild(scope: UserScope, guild_id: int, body: OwnerProof) -> None:
     """Restore a deleted guild, or take back a transferred one, even if it was deleted since."""
@@ -61,7 +60,6 @@ async def restore_my_former_guild(scope: UserScope, guild_id: int, body: OwnerPr
     await dispatch(scope.runtime, restore_guild, SYSTEM, params)
 
 
-# On a crash: the callee makes the whole change.
 @operation("POST", _PATH + "/{guild_id}/erase", rate=Rate(10, per=60), extension=True)
 async def erase_my_former_guild(scope: UserScope, guild_id: int, body: OwnerProof) -> None:
     """Permanently erase a guild that the caller has deleted, ahead of its expiry."""
@@ -123,7 +121,7 @@ async def _get_own_action(scope: UserScope, guild_id: int) -> OwnerAction:
 
 
 # On a crash: an outbox entry repeats the step.
-@operation(name="restore_guild")
+@operation()
 async def restore_guild(scope: GuildLeaderScope, guild_id: int) -> None:
     """Make a guild visible again if it is deleted, and make `user_id` its owner."""
     runtime = scope.runtime
@@ -135,7 +133,7 @@ async def restore_guild(scope: GuildLeaderScope, guild_id: int) -> None:
 
 
 # On a crash: an outbox entry repeats the step.
-@operation(name="announce_guild", commits=True)
+@operation(lock="call")
 async def announce_guild(scope: GuildScope) -> None:
     """Send a restored guild to its members' sessions, and resume the work that has waited."""
     if scope.caller.kind != "system":
@@ -156,7 +154,7 @@ async def announce_guild(scope: GuildScope) -> None:
     runtime.voice.temporary_channel_saved.set()
 
 
-@operation(name="reinstate_owner", commits=True)
+@operation(lock="call")
 async def reinstate_owner(scope: GuildScope, user_id: int) -> None:
     """Give a guild back to a user, even if a later owner has kicked or banned them."""
     if scope.caller.kind != "system":
@@ -193,7 +191,7 @@ async def reinstate_owner(scope: GuildScope, user_id: int) -> None:
 # Erasing
 
 
-@operation(name="start_erasing_guild")
+@operation()
 async def start_erasing_guild(scope: GuildLeaderScope, guild_id: int) -> None:
     """Make a guild's deletion final, and erase its rows in the background."""
     actions = await scope.runtime.metadata.list_owner_actions(guild_id)
@@ -204,7 +202,7 @@ async def start_erasing_guild(scope: GuildLeaderScope, guild_id: int) -> None:
             await scope.runtime.write(entries, actions)
 
 
-@operation(name="erase_guild")
+@operation()
 async def erase_guild(scope: GuildLeaderScope, guild_id: int) -> bool:
     """Erase one batch of a deleted guild's rows, and return whether any may be left."""
     has_more = await erase_guild_batch(scope.runtime, guild_id)

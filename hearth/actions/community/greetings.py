@@ -88,7 +88,7 @@ async def get_guild_greeting(scope: GuildScope) -> GuildGreetingObject | None:
     return None if scope.guild.greeting_text is None else await _render_settings(scope, scope.guild)
 
 
-@operation("PUT", PATH, needs=P.MANAGE_GUILD, commits=True, extension=True)
+@operation("PUT", PATH, needs=P.MANAGE_GUILD, lock="call", extension=True)
 async def put_guild_greeting(scope: GuildScope, body: GreetingPut) -> GuildGreetingObject:
     """Set the greeting for new members. Without a channel, it is a DM from the caller.
 
@@ -110,7 +110,7 @@ async def put_guild_greeting(scope: GuildScope, body: GreetingPut) -> GuildGreet
     return rendered
 
 
-@operation("DELETE", PATH, needs=P.MANAGE_GUILD, commits=True, extension=True)
+@operation("DELETE", PATH, needs=P.MANAGE_GUILD, lock="call", extension=True)
 async def delete_guild_greeting(scope: GuildScope) -> None:
     """Stop greeting new members."""
     await _save(scope, replace(scope.guild, **dict.fromkeys(_FIELDS)))
@@ -170,7 +170,7 @@ async def _find_pause(scope: GuildScope, guild: Guild) -> GreetingPause | None:
 # Sending
 
 
-@operation(name=GREET_MEMBERS, commits=True)
+@operation(name=GREET_MEMBERS, lock="call")
 async def greet_members(scope: SystemGuildScope, body: AdmittedMembers) -> None:
     """Settle the due greetings of admitted members. Nothing waits for a limit to end."""
     runtime, members = scope.runtime, scope.snapshot.members
@@ -217,7 +217,7 @@ def _use_quota(scope: GuildScope, name: str, rates: tuple[Rate, ...]) -> bool:
     )
 
 
-@operation(name="post_greeting")
+@operation()
 async def post_greeting(scope: ChannelScope, body: AdmittedMembers) -> None:
     """Post the greeting in the community's name, unless an interrupted attempt did so."""
     guild, nonce = scope.guild, step_nonce(scope.params["outbox_id"])
@@ -233,7 +233,7 @@ async def post_greeting(scope: ChannelScope, body: AdmittedMembers) -> None:
 
 
 # On a crash: an outbox entry repeats the step.
-@operation(name="send_greeting_dm")
+@operation()
 async def send_greeting_dm(scope: SystemGuildScope, body: AdmittedMembers) -> None:
     """Send the greeting to a member who takes DMs from this guild and from its sender."""
     runtime, guild, [user_id] = scope.runtime, scope.guild, body.user_ids
@@ -257,7 +257,7 @@ async def send_greeting_dm(scope: SystemGuildScope, body: AdmittedMembers) -> No
     await dispatch(runtime, post_greeting_dm, author, params, greeting)
 
 
-@operation(name="post_greeting_dm", needs=P.SEND_MESSAGES, commits=True)
+@operation(needs=P.SEND_MESSAGES, lock="call")
 async def post_greeting_dm(scope: MessageScope, body: GreetingDm) -> None:
     """Post a greeting as the caller, once. The DM enters their list only if the member replies."""
     nonce = step_nonce(body.step_id)

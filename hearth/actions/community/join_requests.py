@@ -52,7 +52,6 @@ from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
 from hearth.core.serialization import timestamp
 from hearth.core.validation import FormProblem
-from hearth.runtime.follow_ups import follow_up
 from hearth.runtime.member_scans import find_held_members
 from hearth.runtime.scopes import AuditDraft, GuildScope, HumanScope
 
@@ -105,8 +104,7 @@ async def get_member_verification(scope: ApplicantScope) -> MemberVerificationOb
     "PATCH",
     "/guilds/{guild_id}/member-verification",
     needs=P.MANAGE_GUILD,
-    commits=True,
-    releases_lock=True,
+    lock="batches",
     extension=True,
 )
 async def update_member_verification(
@@ -167,7 +165,7 @@ async def list_my_join_requests(scope: HumanScope) -> list[JoinRequestObject]:
 
 
 @operation(
-    "PUT", "/guilds/{guild_id}/requests/@me", commits=True, rate=Rate(5, per=60), extension=True
+    "PUT", "/guilds/{guild_id}/requests/@me", lock="call", rate=Rate(5, per=60), extension=True
 )
 async def submit_join_request(scope: ApplicantScope, body: JoinRequestForm) -> JoinRequestObject:
     """Accept the rules and answer the questions. Without questions, approval is immediate."""
@@ -210,18 +208,17 @@ async def submit_join_request(scope: ApplicantScope, body: JoinRequestForm) -> J
         arrival = None
         if guild.greeting_text:
             arrival = await runtime.metadata.get_join_source(guild.id, caller_id)
-        async with follow_up(scope, *join_message_steps(scope, member, arrival)) as entries:
-            await scope.commit(
-                save=[member],
-                delete=[request],
-                events=[GuildMemberUpdate(member)],
-                store_only=entries,
-            )
+        await scope.commit(
+            save=[member],
+            delete=[request],
+            events=[GuildMemberUpdate(member)],
+            then=join_message_steps(scope, member, arrival),
+        )
     return join_request_object(request, runtime.user(caller_id))
 
 
 @operation(
-    "DELETE", "/guilds/{guild_id}/requests/@me", commits=True, rate=Rate(5, per=60), extension=True
+    "DELETE", "/guilds/{guild_id}/requests/@me", lock="call", rate=Rate(5, per=60), extension=True
 )
 async def delete_my_join_request(scope: ApplicantScope) -> None:
     """Withdraw the caller's join request. A rejected request cannot be deleted for a day."""
@@ -286,7 +283,7 @@ async def get_guild_join_requests(
     )
 
 
-@operation("PATCH", "/guilds/{guild_id}/requests/{request_id}", needs=P.KICK_MEMBERS, commits=True)
+@operation("PATCH", "/guilds/{guild_id}/requests/{request_id}", needs=P.KICK_MEMBERS, lock="call")
 async def action_guild_join_request(
     scope: GuildScope, request_id: int, body: JoinDecisionForm
 ) -> JoinRequestObject:

@@ -53,7 +53,7 @@ async def get_guilds_onboarding(scope: GuildScope) -> OnboardingObject:
 
 
 @operation(
-    "PUT", "/guilds/{guild_id}/onboarding", needs=P.MANAGE_GUILD | P.MANAGE_ROLES, commits=True
+    "PUT", "/guilds/{guild_id}/onboarding", needs=P.MANAGE_GUILD | P.MANAGE_ROLES, lock="call"
 )
 async def put_guilds_onboarding(scope: GuildScope, body: OnboardingPut) -> OnboardingObject:
     """Update onboarding. The caller can offer only roles below their own highest role."""
@@ -95,7 +95,7 @@ async def get_onboarding_responses(scope: GuildScope) -> AnswersObject:
 @operation(
     "PUT",
     "/guilds/{guild_id}/onboarding-responses",
-    commits=True,
+    lock="call",
     rate=Rate(10, per=60),
     extension=True,
 )

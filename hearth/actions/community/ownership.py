@@ -19,7 +19,7 @@ from hearth.core.users.events import SecurityEventCreate
 from hearth.runtime.scopes import GuildScope, Scope
 
 
-@operation("PATCH", "/guilds/{guild_id}", commits=True, body_bytes=IMAGE_BODY_BYTES)
+@operation("PATCH", "/guilds/{guild_id}", lock="call", body_bytes=IMAGE_BODY_BYTES)
 async def update_guild(scope: GuildScope, body: GuildPatch) -> GuildObject:
     """Update a guild with MANAGE_GUILD.
 
@@ -43,7 +43,7 @@ async def update_guild(scope: GuildScope, body: GuildPatch) -> GuildObject:
     return await patch_guild(scope, body, rows=rows, obsolete_rows=obsolete, events=alerts)
 
 
-@operation("DELETE", "/guilds/{guild_id}", commits=True, extension=True)
+@operation("DELETE", "/guilds/{guild_id}", lock="call", extension=True)
 async def delete_guild(scope: GuildScope, body: OwnerProof) -> None:
     """Delete a guild with everything in it. Only its owner can, and a user sends their `password`.
 
@@ -56,7 +56,7 @@ async def delete_guild(scope: GuildScope, body: OwnerProof) -> None:
     await scope.commit(delete=[scope.guild], store_only=rows, events=alerts)
 
 
-@operation("POST", "/guilds/{guild_id}/delete", commits=True, extension=True)
+@operation("POST", "/guilds/{guild_id}/delete", lock="call", extension=True)
 async def delete_guild_by_post(scope: GuildScope, body: OwnerProof) -> None:
     """Delete a guild. User clients call this alias of delete_guild."""
     await delete_guild(scope, body)

@@ -61,7 +61,6 @@ from hearth.core.operations import operation
 from hearth.core.patch import FieldChange
 from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
-from hearth.runtime.follow_ups import follow_up
 from hearth.runtime.moderation.role_offers import find_offer_problems
 from hearth.runtime.outbox import Step
 from hearth.runtime.scopes import AuditDraft, ChannelScope, GuildScope, MessageScope
@@ -78,7 +77,7 @@ async def list_role_menus(scope: GuildScope) -> list[RoleMenuObject]:
     "PUT",
     "/channels/{channel_id}/messages/{message_id}/role-menu",
     needs=P.READ_MESSAGE_HISTORY,
-    commits=True,
+    lock="call",
     rate=Rate(10, per=10),
     extension=True,
 )
@@ -123,8 +122,7 @@ async def put_role_menu(scope: MessageScope, message_id: int, body: RoleMenuPut)
     if menu == before:  # Saving again repairs the message.
         await sync_role_menu(scope, message_id)
     else:
-        async with follow_up(scope, _sync_step(menu)) as entries:
-            await scope.commit(save=[menu], store_only=entries, audit=[_audit(before, menu)])
+        await scope.commit(save=[menu], audit=[_audit(before, menu)], then=[_sync_step(menu)])
     return await _render_menu(scope, menu)
 
 
@@ -132,7 +130,7 @@ async def put_role_menu(scope: MessageScope, message_id: int, body: RoleMenuPut)
     "DELETE",
     "/guilds/{guild_id}/role-menus/{message_id}",
     needs=P.MANAGE_ROLES,
-    commits=True,
+    lock="call",
     extension=True,
 )
 async def delete_role_menu(scope: GuildScope, message_id: int) -> None:
@@ -141,8 +139,7 @@ async def delete_role_menu(scope: GuildScope, message_id: int) -> None:
     if menu is None or not _can_see(scope, menu):
         raise ApiError(UNKNOWN_MESSAGE)
     _require_rank(scope, menu)
-    async with follow_up(scope, _sync_step(menu)) as entries:
-        await scope.commit(delete=[menu], store_only=entries, audit=[_audit(menu, None)])
+    await scope.commit(delete=[menu], audit=[_audit(menu, None)], then=[_sync_step(menu)])
 
 
 def _require_rank(scope: GuildScope, menu: RoleMenu) -> None:
@@ -165,7 +162,7 @@ def _sync_step(menu: RoleMenu) -> Step:
     return Step("sync_role_menu", {"channel_id": menu.channel_id, "message_id": menu.id})
 
 
-@operation(name="sync_role_menu")
+@operation()
 async def sync_role_menu(scope: ChannelScope, message_id: int) -> None:
     """Give a message the buttons or reactions of its current menu, and remove any others."""
     message = await load_message(scope, message_id)

@@ -62,7 +62,7 @@ async def get_invite_target_users_job_status(scope: InviteScope, code: str) -> T
 @operation(
     "PUT",
     "/invites/{code}/target-users",
-    commits=True,
+    lock="call",
     files=P.CREATE_INSTANT_INVITE,
     rate=Rate(5, per=15),
 )
@@ -82,7 +82,7 @@ async def update_invite_target_users(
 
 
 @operation(
-    "PUT", "/invites/{code}/target-users/{user_id}", commits=True, rate=_EDIT_RATE, extension=True
+    "PUT", "/invites/{code}/target-users/{user_id}", lock="call", rate=_EDIT_RATE, extension=True
 )
 async def add_invite_target_user(scope: InviteScope, code: str, user_id: int) -> None:
     """Let one more user accept a targeted invite. Needs the same rights as replacing its list."""
@@ -90,11 +90,7 @@ async def add_invite_target_user(scope: InviteScope, code: str, user_id: int) ->
 
 
 @operation(
-    "DELETE",
-    "/invites/{code}/target-users/{user_id}",
-    commits=True,
-    rate=_EDIT_RATE,
-    extension=True,
+    "DELETE", "/invites/{code}/target-users/{user_id}", lock="call", rate=_EDIT_RATE, extension=True
 )
 async def remove_invite_target_user(scope: InviteScope, code: str, user_id: int) -> None:
     """Remove a user from a targeted invite. Without any users, it admits nobody."""
@@ -104,7 +100,7 @@ async def remove_invite_target_user(scope: InviteScope, code: str, user_id: int)
 @operation(
     "POST",
     "/invites/{code}/target-users/bulk-add",
-    commits=True,
+    lock="call",
     rate=_EDIT_RATE,
     extension=True,
     retry=Action(),
@@ -119,7 +115,7 @@ async def bulk_add_invite_target_users(
 @operation(
     "POST",
     "/invites/{code}/target-users/bulk-delete",
-    commits=True,
+    lock="call",
     rate=_EDIT_RATE,
     extension=True,
     retry=Action(),

@@ -42,7 +42,7 @@ CODE_LENGTH = 12
 _TEMPLATES_PATH = "/guilds/{guild_id}/templates"
 
 
-@operation("GET", "/guilds/templates/{code}", any_leader=True)
+@operation("GET", "/guilds/templates/{code}", runs_on="any_leader")
 async def get_guild_template(scope: PublicScope, code: str) -> TemplateObject:
     """Return a template. No authentication is required.
 
@@ -55,7 +55,7 @@ async def get_guild_template(scope: PublicScope, code: str) -> TemplateObject:
 @operation(
     "POST",
     "/guilds/templates/{code}",
-    commits=True,
+    lock="call",
     status=201,
     body_bytes=IMAGE_BODY_BYTES,
     extension=True,
@@ -72,7 +72,7 @@ async def create_guild_from_template(scope: UserScope, code: str, body: Template
         return await save_new_guild(scope, form, entries)
 
 
-@operation(name="count_template_use", commits=True)
+@operation(lock="call")
 async def count_template_use(scope: GuildScope, code: str) -> None:
     """Increment a template's usage count."""
     template = await _require_guild_template(scope, code)
@@ -92,7 +92,7 @@ async def list_guild_templates(scope: GuildScope) -> list[TemplateObject]:
     return [await _render_for_manager(scope, template)]
 
 
-@operation("POST", _TEMPLATES_PATH, needs=P.MANAGE_GUILD, commits=True, retry=Action())
+@operation("POST", _TEMPLATES_PATH, needs=P.MANAGE_GUILD, lock="call", retry=Action())
 async def create_guild_template(scope: GuildScope, body: TemplateCreate) -> TemplateObject:
     """Save a guild as a template, with the channels that the caller can see."""
     runtime = scope.runtime
@@ -114,7 +114,7 @@ async def create_guild_template(scope: GuildScope, body: TemplateCreate) -> Temp
     return await _render_for_manager(scope, template)
 
 
-@operation("PUT", _TEMPLATES_PATH + "/{code}", needs=P.MANAGE_GUILD, commits=True)
+@operation("PUT", _TEMPLATES_PATH + "/{code}", needs=P.MANAGE_GUILD, lock="call")
 async def sync_guild_template(scope: GuildScope, code: str) -> TemplateObject:
     """Sync a template with its guild's current roles, channels and settings."""
     template = await _require_guild_template(scope, code)
@@ -130,7 +130,7 @@ async def sync_guild_template(scope: GuildScope, code: str) -> TemplateObject:
     return await _render_for_manager(scope, template)
 
 
-@operation("PATCH", _TEMPLATES_PATH + "/{code}", needs=P.MANAGE_GUILD, commits=True)
+@operation("PATCH", _TEMPLATES_PATH + "/{code}", needs=P.MANAGE_GUILD, lock="call")
 async def update_guild_template(
     scope: GuildScope, code: str, body: TemplatePatch
 ) -> TemplateObject:
@@ -143,7 +143,7 @@ async def update_guild_template(
     return await _render_for_manager(scope, template)
 
 
-@operation("DELETE", _TEMPLATES_PATH + "/{code}", needs=P.MANAGE_GUILD, commits=True)
+@operation("DELETE", _TEMPLATES_PATH + "/{code}", needs=P.MANAGE_GUILD, lock="call")
 async def delete_guild_template(scope: GuildScope, code: str) -> TemplateObject:
     """Delete a template. Guilds that were created from it stay."""
     template = await _require_guild_template(scope, code)

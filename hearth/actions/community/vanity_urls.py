@@ -39,7 +39,7 @@ async def get_guild_vanity_url(scope: GuildScope) -> VanityObject:
     "PATCH",
     "/guilds/{guild_id}/vanity-url",
     needs=P.MANAGE_GUILD,
-    commits=True,
+    lock="call",
     rate=Rate(10, per=60),
     extension=True,
 )

@@ -39,7 +39,7 @@ async def get_guild_welcome_screen(scope: GuildScope) -> WelcomeScreenObject:
     )
 
 
-@operation("PATCH", "/guilds/{guild_id}/welcome-screen", needs=P.MANAGE_GUILD, commits=True)
+@operation("PATCH", "/guilds/{guild_id}/welcome-screen", needs=P.MANAGE_GUILD, lock="call")
 async def update_guild_welcome_screen(
     scope: GuildScope, body: WelcomeScreenPatch
 ) -> WelcomeScreenObject:
@@ -92,7 +92,7 @@ async def get_guild_new_member_welcome(scope: GuildScope) -> GuideObject | None:
     "PUT",
     "/guilds/{guild_id}/new-member-welcome",
     needs=P.MANAGE_GUILD,
-    commits=True,
+    lock="call",
     extension=True,
 )
 async def put_guild_new_member_welcome(scope: GuildScope, body: GuidePut) -> GuideObject:

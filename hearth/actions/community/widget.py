@@ -51,7 +51,7 @@ async def get_guild_widget_settings(scope: GuildScope) -> WidgetSettingsObject:
     return _render_settings(scope.guild)
 
 
-@operation("PATCH", "/guilds/{guild_id}/widget", needs=P.MANAGE_GUILD, commits=True)
+@operation("PATCH", "/guilds/{guild_id}/widget", needs=P.MANAGE_GUILD, lock="call")
 async def update_guild_widget_settings(
     scope: GuildScope, body: WidgetPatch
 ) -> WidgetSettingsObject:
@@ -99,7 +99,7 @@ async def _path_guild_id(runtime: Runtime, params: Params, body: None) -> int:
     return int(params["guild_id"])
 
 
-@operation("GET", "/guilds/{guild_id}/widget.json", affinity=_path_guild_id)
+@operation("GET", "/guilds/{guild_id}/widget.json", runs_on=_path_guild_id)
 async def get_guild_widget(scope: PublicScope, guild_id: int) -> WidgetObject:
     """Return the open voice channels of a guild, and up to 100 members who are online."""
     runtime = scope.runtime
@@ -144,7 +144,7 @@ async def get_guild_widget(scope: PublicScope, guild_id: int) -> WidgetObject:
     )
 
 
-@operation("GET", "/guilds/{guild_id}/widget.png", affinity=_path_guild_id)
+@operation("GET", "/guilds/{guild_id}/widget.png", runs_on=_path_guild_id)
 async def get_guild_widget_png(scope: PublicScope, guild_id: int, query: WidgetQuery) -> PngImage:
     """Return an image with the number of members who are online, in the guild's language."""
     runtime = scope.runtime

@@ -113,7 +113,7 @@ class OperatorReportDecision(ReportDecision, kw_only=True):
     report: Snowflake
 
 
-@operation(name="find_guilds")
+@operation()
 async def find_guilds(scope: OperatorScope, body: GuildSearchForm) -> GuildSearchResult:
     """Search guilds by name or ID."""
     runtime, text = scope.runtime, body.query.strip()
@@ -127,7 +127,7 @@ async def find_guilds(scope: OperatorScope, body: GuildSearchForm) -> GuildSearc
     )
 
 
-@operation(name="find_invites")
+@operation()
 async def find_invites(scope: OperatorScope, body: InviteSearchForm) -> InviteSearchResult:
     """Search the usable invites of all guilds, by code or by the guild's name."""
     runtime = scope.runtime
@@ -153,8 +153,7 @@ def _invite_row(runtime: Runtime, row: InviteSearchRow) -> InviteRow:
     )
 
 
-# On a crash: the callee makes the whole change.
-@operation(name="add_member")
+@operation()
 async def add_member(scope: OperatorScope, body: MemberAdd) -> None:
     """Add a user or bot to a guild. Does nothing for existing members."""
     runtime = scope.runtime
@@ -170,7 +169,7 @@ async def add_member(scope: OperatorScope, body: MemberAdd) -> None:
         await dispatch(runtime, join_guild, OPERATOR, params, UserSelector(body.user))
 
 
-@operation(name="read_guild_messages")
+@operation()
 async def read_guild_messages(scope: OperatorScope, body: ReadMessagesForm) -> AdminMessageList:
     """Read the messages of a guild's channel or thread, after recording it in the operator log."""
     if await scope.runtime.is_dm(body.channel):
@@ -178,7 +177,7 @@ async def read_guild_messages(scope: OperatorScope, body: ReadMessagesForm) -> A
     return await read_messages(scope, body)
 
 
-@operation(name="list_reports_as_operator")
+@operation()
 async def list_reports_as_operator(scope: OperatorScope, body: QueueQuery) -> ReportListResult:
     """List open or decided reports across the server, except those about the caller.
 
@@ -204,8 +203,7 @@ async def list_reports_as_operator(scope: OperatorScope, body: QueueQuery) -> Re
     )
 
 
-# On a crash: the callee makes the whole change.
-@operation(name="decide_report_as_operator")
+@operation()
 async def decide_report_as_operator(scope: OperatorScope, body: OperatorReportDecision) -> None:
     """Close a report on behalf of the guild's moderators, unless it is about the caller."""
     report = await scope.runtime.metadata.get_report(body.report)

@@ -42,7 +42,7 @@ _IN_USE_STATES = frozenset({ImportStatus.CHECKING, ImportStatus.RUNNING, ImportS
 """States in which an export cannot be deleted. A stopped import may need it replaced."""
 
 
-@operation(name="list_import_files")
+@operation()
 async def list_import_files(scope: OperatorScope) -> ImportFileList:
     """List the exports in the import folder, and the unfinished uploads."""
     folder = _get_import_folder(scope)
@@ -64,7 +64,7 @@ async def list_import_files(scope: OperatorScope) -> ImportFileList:
     )
 
 
-@operation(name="begin_import_upload")
+@operation()
 async def begin_import_upload(scope: OperatorScope, body: ImportUploadForm) -> ImportUploadObject:
     """Start uploading an export, or return the progress of an earlier attempt."""
     try:
@@ -104,7 +104,7 @@ async def put_import_piece(
     return _upload_object(entry)
 
 
-@operation(name="delete_import_file")
+@operation()
 async def delete_import_file(scope: OperatorScope, body: ImportFileRef) -> None:
     """Delete an export from the import folder, or an unfinished upload."""
     runtime, folder = scope.runtime, _get_import_folder(scope)

@@ -30,13 +30,11 @@ from hearth.core.rate_limits import Rate
 from hearth.core.serialization import decode
 from hearth.core.users.auth.login_methods import ProofObject
 from hearth.core.users.auth.models import CurrentPassword, MfaCode, MfaCodeSubmission
-from hearth.core.wire_names import wire_name
 from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import Params
 
 
-@wire_name("ConsoleProofAsked")
 class ConsoleProofForm(Struct):
     """An MFA code, or the password for accounts without MFA.
 
@@ -59,14 +57,13 @@ class ConsoleCall(Struct):
             raise invalid_form((("arguments",), "BASE_TYPE_INVALID", "Too large.")) from None
 
 
-@wire_name("ConsoleReply")
 class ConsoleResponse(Struct):
     """The result of an operation, as `hearth admin --json` prints it."""
 
     value: Any
 
 
-@operation("POST", "/console/proof", commits=True, rate=Rate(10, per=60), extension=True)
+@operation("POST", "/console/proof", lock="call", rate=Rate(10, per=60), extension=True)
 async def create_console_proof(scope: ConsoleProofScope, body: ConsoleProofForm) -> ProofObject:
     """Reauthenticate, and return a proof that allows console changes for five minutes.
 
@@ -88,7 +85,6 @@ def _is_change(params: Params, body: object) -> bool:
     return ALLOWED_OPERATIONS.get(str(params["name"]), READ_ONLY).summary is not None
 
 
-# On a crash: the callee makes the whole change.
 @operation(
     "POST",
     "/console/calls/{name}",

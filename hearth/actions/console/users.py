@@ -94,7 +94,7 @@ class DeletionBlockers(Struct):
     last_operator: bool
 
 
-@operation(name="find_accounts")
+@operation()
 async def find_accounts(scope: OperatorScope, body: AccountSearchForm) -> AccountSearchResult:
     """Search users or bots by name, ID or email address."""
     runtime, text = scope.runtime, body.query.strip().removeprefix("@")
@@ -127,7 +127,7 @@ def _build_row(runtime: Runtime, account: AccountSearchRow) -> AccountRow:
     )
 
 
-@operation(name="find_deletion_obstacles")
+@operation()
 async def find_deletion_obstacles(scope: OperatorScope, body: UserSelector) -> DeletionBlockers:
     """Return all reasons for which `delete_user` would reject an account."""
     runtime, metadata = scope.runtime, scope.runtime.metadata
@@ -147,7 +147,7 @@ async def find_deletion_obstacles(scope: OperatorScope, body: UserSelector) -> D
     return DeletionBlockers(guilds, last_operator=active == [user.id])
 
 
-@operation(name="create_person")
+@operation()
 async def create_person(scope: OperatorScope, body: ConsoleUserCreate) -> ConsoleUserCreated:
     """Create a user's account. Return a link that sets its password."""
     user = await provision_user(scope.runtime, body.username, None)
@@ -158,7 +158,7 @@ async def create_person(scope: OperatorScope, body: ConsoleUserCreate) -> Consol
     return ConsoleUserCreated(str(user.id), user.username, link)
 
 
-@operation(name="create_bot_for")
+@operation()
 async def create_bot_for(scope: OperatorScope, body: AdminBotForm) -> ResolvedId:
     """Create an application and its bot for a user, who creates the token in their settings."""
     owner = await find_user(scope.runtime, body.owner)

@@ -54,7 +54,7 @@ UNKNOWN_MEMBERSHIP_S = 86_400
 """How far back a newcomer's messages are deleted if the time of the join is wrong."""
 
 
-@operation("GET", "/guilds/{guild_id}/bans", needs=P.BAN_MEMBERS, anywhere=True)
+@operation("GET", "/guilds/{guild_id}/bans", needs=P.BAN_MEMBERS, runs_on="any_worker")
 async def list_guild_bans(scope: GuildScope, query: BansQuery) -> list[BanObject]:
     """Return a guild's bans, ordered by user ID."""
     bans = await scope.runtime.metadata.bans(
@@ -67,7 +67,7 @@ async def list_guild_bans(scope: GuildScope, query: BansQuery) -> list[BanObject
     return [ban_object(ban, scope.aggregate.user(ban.user_id)) for ban in bans]
 
 
-@operation("GET", "/guilds/{guild_id}/bans/{user_id}", needs=P.BAN_MEMBERS, anywhere=True)
+@operation("GET", "/guilds/{guild_id}/bans/{user_id}", needs=P.BAN_MEMBERS, runs_on="any_worker")
 async def get_guild_ban(scope: GuildScope, user_id: int) -> BanObject:
     """Return one ban."""
     ban = await _require_ban(scope, user_id)
@@ -75,7 +75,7 @@ async def get_guild_ban(scope: GuildScope, user_id: int) -> BanObject:
     return ban_object(ban, scope.aggregate.user(user_id))
 
 
-@operation("PUT", "/guilds/{guild_id}/bans/{user_id}", needs=P.BAN_MEMBERS, commits=True)
+@operation("PUT", "/guilds/{guild_id}/bans/{user_id}", needs=P.BAN_MEMBERS, lock="call")
 async def ban_user_from_guild(scope: GuildScope, user_id: int, body: BanPut) -> None:
     """Ban a user, who need not be a member, and optionally delete their recent messages."""
     if not _can_ban(scope, user_id):
@@ -97,7 +97,7 @@ async def ban_user_from_guild(scope: GuildScope, user_id: int, body: BanPut) -> 
     "POST",
     "/guilds/{guild_id}/bulk-ban",
     needs=P.BAN_MEMBERS | P.MANAGE_GUILD,
-    commits=True,
+    lock="call",
     rate=Rate(5, per=60),
     retry=Action(stores_response=True),
 )
@@ -125,7 +125,7 @@ async def bulk_ban_users_from_guild(scope: GuildScope, body: BulkBan) -> BulkBan
     )
 
 
-@operation("DELETE", "/guilds/{guild_id}/bans/{user_id}", needs=P.BAN_MEMBERS, commits=True)
+@operation("DELETE", "/guilds/{guild_id}/bans/{user_id}", needs=P.BAN_MEMBERS, lock="call")
 async def unban_user_from_guild(scope: GuildScope, user_id: int) -> None:
     """Remove a ban. The user needs an invite to come back."""
     ban = await _require_ban(scope, user_id)
@@ -271,7 +271,7 @@ def _sweeping(
 
 
 # With `any_leader`, a handover doesn't wait for the call. The step ties it to the guild's leader.
-@operation(name="run_ban_sweeps", any_leader=True)
+@operation(runs_on="any_leader")
 async def run_ban_sweeps(scope: GuildScope, body: BanSweeps) -> None:
     """Delete the messages of banned or kicked users."""
     if scope.caller.kind != "system":
@@ -295,7 +295,7 @@ async def _request_sweep(runtime: Runtime, guild_id: int) -> None:
             raise
 
 
-@operation(name="sweep_banned")
+@operation()
 async def sweep_banned(scope: GuildScope) -> None:
     """Delete the remaining messages of banned users in a guild."""
     if scope.caller.kind != "system":

@@ -66,7 +66,7 @@ AUDITED_FIELDS = ["name", "type", "position", "parent_id", *(each.name for each 
 AUDITED_FIELDS.insert(AUDITED_FIELDS.index("link_previews"), "flags")  # Its place in every entry.
 
 
-@operation("GET", "/guilds/{guild_id}/channels", anywhere=True)
+@operation("GET", "/guilds/{guild_id}/channels", runs_on="any_worker")
 async def list_guild_channels(scope: GuildScope) -> list[ChannelObject]:
     """Return the channels that the caller can see, without threads."""
     return [
@@ -90,7 +90,7 @@ async def get_channel(scope: ChannelScope) -> AnyChannel:
     "POST",
     "/guilds/{guild_id}/channels",
     needs=P.MANAGE_CHANNELS,
-    commits=True,
+    lock="call",
     status=201,
     retry=refetch(Channel, get_channel),
 )
@@ -123,7 +123,7 @@ async def create_guild_channel(scope: GuildScope, body: ChannelCreateForm) -> Ch
     return channel_object(channel, None)
 
 
-@operation("PATCH", "/channels/{channel_id}", commits=True, body_bytes=IMAGE_BODY_BYTES)
+@operation("PATCH", "/channels/{channel_id}", lock="call", body_bytes=IMAGE_BODY_BYTES)
 async def update_channel(scope: ChannelScope, body: ChannelPatch) -> AnyChannel:
     """Update a channel with MANAGE_CHANNELS, or change a thread or a group DM."""
     if problems := list(encryption_problems(scope.channel.type, body.voice_encryption)):
@@ -187,7 +187,7 @@ def _reject_inapplicable_restrictions(scope: ChannelScope, body: ChannelPatch) -
             raise invalid_form((("nsfw",), "CHANNEL_TYPE_INVALID", text))
 
 
-@operation("DELETE", "/channels/{channel_id}", commits=True)
+@operation("DELETE", "/channels/{channel_id}", lock="call")
 async def delete_channel(scope: ChannelScope) -> AnyChannel:
     """Delete a channel (with MANAGE_CHANNELS) or a thread, close a DM, or leave a group DM.
 
@@ -231,10 +231,7 @@ def is_required_channel(guild: Guild, channel_id: int) -> bool:
 
 
 @operation(
-    "PUT",
-    "/channels/{channel_id}/permissions/{overwrite_id}",
-    needs=P.MANAGE_ROLES,
-    commits=True,
+    "PUT", "/channels/{channel_id}/permissions/{overwrite_id}", needs=P.MANAGE_ROLES, lock="call"
 )
 async def set_channel_permission_overwrite(
     scope: ChannelScope, overwrite_id: int, body: OverwritePut
@@ -257,10 +254,7 @@ async def set_channel_permission_overwrite(
 
 
 @operation(
-    "DELETE",
-    "/channels/{channel_id}/permissions/{overwrite_id}",
-    needs=P.MANAGE_ROLES,
-    commits=True,
+    "DELETE", "/channels/{channel_id}/permissions/{overwrite_id}", needs=P.MANAGE_ROLES, lock="call"
 )
 async def delete_channel_permission_overwrite(scope: ChannelScope, overwrite_id: int) -> None:
     """Delete an overwrite of a channel."""

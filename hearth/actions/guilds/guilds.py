@@ -88,7 +88,7 @@ class GuildQuery(Struct, kw_only=True):
     with_counts: bool = False
 
 
-@operation("GET", "/guilds/{guild_id}", anywhere=True)
+@operation("GET", "/guilds/{guild_id}", runs_on="any_worker")
 async def get_guild(scope: GuildScope, query: GuildQuery) -> GuildObject:
     """Return a guild, with member counts if requested."""
     return guild_object(scope.snapshot, with_counts=query.with_counts)
@@ -143,7 +143,7 @@ async def patch_guild(
 @operation(
     "POST",
     "/guilds",
-    commits=True,
+    lock="call",
     status=201,
     rate=Rate(10, per=3600),
     body_bytes=IMAGE_BODY_BYTES,
@@ -215,7 +215,7 @@ class LeaveGuildScope(GuildScope):
     allows_stranded_bots = True
 
 
-@operation("DELETE", "/users/@me/guilds/{guild_id}", commits=True)
+@operation("DELETE", "/users/@me/guilds/{guild_id}", lock="call")
 async def leave_guild(scope: LeaveGuildScope) -> None:
     """Leave a guild. Its owner cannot."""
     member = scope.member

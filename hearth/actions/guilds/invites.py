@@ -153,7 +153,7 @@ async def _replay_invite(scope: GuildScope, code: str, body: object) -> InviteOb
     "POST",
     "/channels/{channel_id}/invites",
     needs=P.CREATE_INSTANT_INVITE,
-    commits=True,
+    lock="call",
     rate=Rate(5, per=15),
     files=P.CREATE_INSTANT_INVITE,
     retry=Creation(Invite, _replay_invite, "code"),
@@ -235,7 +235,7 @@ async def _invite_guild_id(runtime: Runtime, params: Params, body: None) -> int 
     return None if row is None else row.guild_id
 
 
-@operation("GET", "/invites/{code}", affinity=_invite_guild_id)
+@operation("GET", "/invites/{code}", runs_on=_invite_guild_id)
 async def invite_resolve(scope: PublicScope, code: str, query: InviteQuery) -> InviteObject:
     """Return an invite. No authentication is required.
 
@@ -263,7 +263,7 @@ async def invite_resolve(scope: PublicScope, code: str, query: InviteQuery) -> I
     return rendered
 
 
-@operation("POST", "/invites/{code}", commits=True, rate=Rate(10, per=60), extension=True)
+@operation("POST", "/invites/{code}", lock="call", rate=Rate(10, per=60), extension=True)
 async def accept_invite(scope: InviteeScope, code: str) -> InviteObject:
     """Join the guild that an invite leads to. Members do not use up the invite.
 
@@ -465,7 +465,7 @@ def _resolve_streamer(scope: ChannelScope, body: InviteCreateForm) -> int | None
     return state.user_id
 
 
-@operation("DELETE", "/invites/{code}", commits=True)
+@operation("DELETE", "/invites/{code}", lock="call")
 async def invite_revoke(scope: InviteScope, code: str) -> InviteObject:
     """Revoke an invite, with MANAGE_CHANNELS in its channel or MANAGE_GUILD."""
     invite = await scope.runtime.metadata.invite(code)

@@ -32,7 +32,7 @@ def refreshing_members(
     return follow_up_in_batches(scope, steps)
 
 
-@operation(name=REFRESH_MEMBERS, commits=True)
+@operation(name=REFRESH_MEMBERS, lock="call")
 async def refresh_members(scope: GuildScope, body: MemberBatch) -> None:
     """Apply the guild's current roles, rules and AutoMod settings to some members."""
     if scope.caller.kind != "system":

@@ -77,7 +77,7 @@ def _merge(parts: Sequence[RankedMembers]) -> RankedMembers:
     )
 
 
-@operation(name="search_members_in_leader")
+@operation()
 async def search_members_in_leader(
     scope: GuildLeaderScope, body: LeaderMemberSearch
 ) -> RankedMembers:

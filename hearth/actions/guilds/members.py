@@ -57,13 +57,13 @@ SEARCH_BATCH_SIZE = 2000
 """Members scanned between yields to the event loop."""
 
 
-@operation("GET", "/guilds/{guild_id}/members/{user_id}", anywhere=True)
+@operation("GET", "/guilds/{guild_id}/members/{user_id}", runs_on="any_worker")
 async def get_guild_member(scope: GuildScope, user_id: int) -> MemberObject:
     """Return one member."""
     return member_object(scope.get_member(user_id), scope.aggregate.user(user_id))
 
 
-@operation("PATCH", "/guilds/{guild_id}/members/{user_id}", commits=True)
+@operation("PATCH", "/guilds/{guild_id}/members/{user_id}", lock="call")
 async def update_guild_member(scope: GuildScope, user_id: int, body: MemberPatch) -> MemberObject:
     """Update a member of lower rank. Each field needs its own permission."""
     member = scope.get_member(user_id)
@@ -113,7 +113,7 @@ async def update_guild_member(scope: GuildScope, user_id: int, body: MemberPatch
     return member_object(after, scope.aggregate.user(user_id))
 
 
-@operation("DELETE", "/guilds/{guild_id}/members/{user_id}", needs=P.KICK_MEMBERS, commits=True)
+@operation("DELETE", "/guilds/{guild_id}/members/{user_id}", needs=P.KICK_MEMBERS, lock="call")
 async def delete_guild_member(scope: GuildScope, user_id: int) -> None:
     """Remove a member, who can come back with an invite."""
     member = scope.get_member(user_id)
@@ -165,13 +165,15 @@ def member_audit_changes(before: Member, after: Member) -> list[FieldChange]:
     return [change for change in audit_changes if change.is_changed]
 
 
-@operation("GET", "/users/@me/guilds/{guild_id}/member", oauth="guilds.members.read", anywhere=True)
+@operation(
+    "GET", "/users/@me/guilds/{guild_id}/member", oauth="guilds.members.read", runs_on="any_worker"
+)
 async def get_my_guild_member(scope: GuildScope) -> MemberObject:
     """Return the caller as a member of a guild."""
     return _render_member(scope, _require_own_member(scope))
 
 
-@operation("PATCH", "/guilds/{guild_id}/members/@me", commits=True, body_bytes=IMAGE_BODY_BYTES)
+@operation("PATCH", "/guilds/{guild_id}/members/@me", lock="call", body_bytes=IMAGE_BODY_BYTES)
 async def update_my_guild_member(scope: GuildScope, body: MyMemberPatch) -> MemberObject:
     """Update the caller's profile in a guild. A new nickname needs CHANGE_NICKNAME."""
     values: dict[str, Any] = {}
@@ -193,7 +195,7 @@ async def update_my_guild_member(scope: GuildScope, body: MyMemberPatch) -> Memb
     return _render_member(scope, await _update_own_member(scope, values, store_only, delete))
 
 
-@operation("PATCH", "/guilds/{guild_id}/members/@me/nick", commits=True, extension=True)
+@operation("PATCH", "/guilds/{guild_id}/members/@me/nick", lock="call", extension=True)
 async def update_my_nick(scope: GuildScope, body: MyNick) -> MyNick:
     """Update the caller's nickname. Deprecated by update_my_guild_member."""
     values = {} if body.nick is UNSET else {"nick": body.nick or None}
@@ -240,7 +242,7 @@ def _render_member(scope: GuildScope, member: Member) -> MemberObject:
     return member_object(member, scope.aggregate.user(member.user_id))
 
 
-@operation("GET", "/guilds/{guild_id}/members", rate=Rate(10, per=10), anywhere=True)
+@operation("GET", "/guilds/{guild_id}/members", rate=Rate(10, per=10), runs_on="any_worker")
 async def list_guild_members(scope: GuildScope, query: MembersQuery) -> list[MemberObject]:
     """Return members by ID. Bots need the GUILD_MEMBERS intent."""
     await require_members_intent(scope)
@@ -256,7 +258,7 @@ async def require_members_intent(scope: GuildScope) -> None:
             raise ApiError(MISSING_ACCESS)
 
 
-@operation("GET", "/guilds/{guild_id}/members/search", rate=Rate(10, per=10), anywhere=True)
+@operation("GET", "/guilds/{guild_id}/members/search", rate=Rate(10, per=10), runs_on="any_worker")
 async def search_guild_members(scope: GuildScope, query: MemberSearchQuery) -> list[MemberObject]:
     """Search members by a prefix of their username, display name or nickname."""
     members = await find_members(scope, query.query, query.limit, match_part=query.match_part)

@@ -29,19 +29,19 @@ class PackedRoster(Struct, array_like=True):
     segment: bytes
 
 
-@operation(name="fetch_members")
+@operation()
 async def fetch_members(scope: GuildScope, body: MemberFetch) -> MemberRows:
     """Return those of some users who are members."""
     return member_rows(scope.snapshot, [i for i in body.user_ids if i in scope.snapshot.members])
 
 
-@operation(name="fetch_member_ids")
+@operation()
 async def fetch_member_ids(scope: GuildScope) -> list[int]:
     """Return the IDs of all members."""
     return [*scope.snapshot.members]
 
 
-@operation(name="fetch_roster")
+@operation()
 async def fetch_roster(scope: GuildScope, query: RosterFetch) -> dict[int, Raw] | PackedRoster:
     """Return the JSON of a small guild's members, compressed or by user ID."""
     if pack := scope.runtime.huge_guilds.pack_members:
@@ -52,7 +52,7 @@ async def fetch_roster(scope: GuildScope, query: RosterFetch) -> dict[int, Raw] 
     return {user_id: render(member) for user_id, member in scope.snapshot.members.items()}
 
 
-@operation(name="poll_member_lists")
+@operation()
 async def poll_member_lists(
     scope: GuildScope, body: MemberListPoll
 ) -> list[MemberListEvent] | None:

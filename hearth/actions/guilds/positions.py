@@ -39,7 +39,7 @@ MAX_PRESERVED_POSITION = 1 << 30
 """A move lowers greater role positions, so that spreading them out cannot overflow 32 bits."""
 
 
-@operation("PATCH", "/guilds/{guild_id}/roles", needs=P.MANAGE_ROLES, commits=True)
+@operation("PATCH", "/guilds/{guild_id}/roles", needs=P.MANAGE_ROLES, lock="call")
 async def bulk_update_guild_roles(
     scope: GuildScope, body: Annotated[list[RolePosition], Meta(max_length=MAX_GUILD_ROLES)]
 ) -> list[RoleObject]:
@@ -69,7 +69,7 @@ async def bulk_update_guild_roles(
     "POST",
     "/guilds/{guild_id}/roles/{role_id}/move",
     needs=P.MANAGE_ROLES,
-    commits=True,
+    lock="call",
     extension=True,
     retry=Action(),
 )
@@ -119,7 +119,7 @@ async def _commit_positions(scope: GuildScope, moved: dict[int, Role]) -> list[R
     return [role_object(moved.get(role.id, role)) for role in roles.values()]
 
 
-@operation("GET", "/guilds/{guild_id}/roles/member-counts", anywhere=True)
+@operation("GET", "/guilds/{guild_id}/roles/member-counts", runs_on="any_worker")
 async def guild_role_member_counts(scope: GuildScope) -> dict[str, int]:
     """Return the number of members with each role, except @everyone."""
     counts = {role_id: 0 for role_id in scope.snapshot.roles if role_id != scope.guild.id}
@@ -130,7 +130,7 @@ async def guild_role_member_counts(scope: GuildScope) -> dict[str, int]:
     return {str(role_id): count for role_id, count in counts.items()}
 
 
-@operation("PATCH", "/guilds/{guild_id}/channels", needs=P.MANAGE_CHANNELS, commits=True)
+@operation("PATCH", "/guilds/{guild_id}/channels", needs=P.MANAGE_CHANNELS, lock="call")
 async def bulk_update_guild_channels(
     scope: GuildScope, body: Annotated[list[ChannelPosition], Meta(max_length=MAX_GUILD_CHANNELS)]
 ) -> None:

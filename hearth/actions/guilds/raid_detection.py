@@ -93,7 +93,7 @@ async def count_join(scope: GuildScope, user_id: int) -> bool:
     return is_raid_active(scope.guild, now)
 
 
-@operation(name="judge_newcomers", commits=True)
+@operation(lock="call")
 async def judge_newcomers(scope: GuildScope) -> None:
     """Raise the alarm if the users who just joined write too much."""
     if scope.caller.kind != "system":

@@ -62,13 +62,13 @@ AUDITED_FIELDS = (
 )
 
 
-@operation("GET", "/guilds/{guild_id}/roles", anywhere=True)
+@operation("GET", "/guilds/{guild_id}/roles", runs_on="any_worker")
 async def list_guild_roles(scope: GuildScope) -> list[RoleObject]:
     """Return a guild's roles."""
     return [role_object(role) for role in scope.snapshot.roles.values()]
 
 
-@operation("GET", "/guilds/{guild_id}/roles/{role_id}", anywhere=True)
+@operation("GET", "/guilds/{guild_id}/roles/{role_id}", runs_on="any_worker")
 async def get_guild_role(scope: GuildScope, role_id: int) -> RoleObject:
     """Return one role."""
     return role_object(scope.get_role(role_id, UNKNOWN_ROLE))
@@ -78,7 +78,7 @@ async def get_guild_role(scope: GuildScope, role_id: int) -> RoleObject:
     "POST",
     "/guilds/{guild_id}/roles",
     needs=P.MANAGE_ROLES,
-    commits=True,
+    lock="call",
     body_bytes=IMAGE_BODY_BYTES,
     retry=refetch(Role, get_guild_role),
 )
@@ -108,7 +108,7 @@ async def create_guild_role(scope: GuildScope, body: RoleCreate) -> RoleObject:
     "PATCH",
     "/guilds/{guild_id}/roles/{role_id}",
     needs=P.MANAGE_ROLES,
-    commits=True,
+    lock="call",
     body_bytes=IMAGE_BODY_BYTES,
 )
 async def update_guild_role(scope: GuildScope, role_id: int, body: RolePatch) -> RoleObject:
@@ -148,13 +148,7 @@ async def _prepare_icon(scope: GuildScope, role: Role, body: RolePatch) -> Image
     )
 
 
-@operation(
-    "DELETE",
-    "/guilds/{guild_id}/roles/{role_id}",
-    needs=P.MANAGE_ROLES,
-    commits=True,
-    releases_lock=True,
-)
+@operation("DELETE", "/guilds/{guild_id}/roles/{role_id}", needs=P.MANAGE_ROLES, lock="batches")
 async def delete_guild_role(scope: GuildScope, role_id: int) -> None:
     """Delete a role below the caller's highest role, with its overwrites."""
     role = scope.get_role(role_id, UNKNOWN_ROLE)
@@ -195,10 +189,7 @@ def plan_role_removal(
 
 
 @operation(
-    "PUT",
-    "/guilds/{guild_id}/members/{user_id}/roles/{role_id}",
-    needs=P.MANAGE_ROLES,
-    commits=True,
+    "PUT", "/guilds/{guild_id}/members/{user_id}/roles/{role_id}", needs=P.MANAGE_ROLES, lock="call"
 )
 async def add_guild_member_role(scope: GuildScope, user_id: int, role_id: int) -> None:
     """Give a member a role. Nothing changes if the member has it."""
@@ -212,7 +203,7 @@ async def add_guild_member_role(scope: GuildScope, user_id: int, role_id: int) -
     "DELETE",
     "/guilds/{guild_id}/members/{user_id}/roles/{role_id}",
     needs=P.MANAGE_ROLES,
-    commits=True,
+    lock="call",
 )
 async def delete_guild_member_role(scope: GuildScope, user_id: int, role_id: int) -> None:
     """Remove a role from a member. Does nothing if the member does not have it."""

@@ -81,7 +81,6 @@ def _pretty_json(value: object) -> bytes:
     return msgspec.json.format(encode(value), indent=2) + b"\n"
 
 
-# On a crash: the step only reads.
 class _ExportWriter:
     def __init__(
         self, runtime: Runtime, guild_id: int, archive: ZipWriter, progress: ExportProgress

@@ -110,7 +110,7 @@ async def get_guild_export(scope: GuildOwnerScope) -> GuildExportObject | None:
     "POST",
     _PATH,
     rate=Rate(10, per=60),
-    commits=True,
+    lock="call",
     extension=True,
     retry=refetch(GuildExport, get_guild_export),
 )
@@ -177,14 +177,14 @@ async def _build_download(runtime: Runtime, guild_id: int, id: int) -> FileDownl
     )
 
 
-@operation(name="export_guild")
+@operation()
 async def export_guild(scope: OperatorScope, body: GuildSelector) -> CreatedExport:
     """Write a guild to a file. The operator log and the guild's audit log record it first."""
     _, id = await _export_now(scope, body)
     return CreatedExport(str(get_export_path(scope.runtime, id)))
 
 
-@operation(name="export_guild_for_download")
+@operation()
 async def export_guild_for_download(scope: OperatorScope, body: GuildSelector) -> ExportLink:
     """Export a guild from the console. The file is kept for at most a day.
 
@@ -207,7 +207,6 @@ async def export_guild_for_download(scope: OperatorScope, body: GuildSelector) -
     return ExportLink(f"/api/v10/guild-exports/{ticket}")
 
 
-# On a crash: the callee makes the whole change.
 async def _export_now(scope: OperatorScope, body: GuildSelector) -> tuple[int, int]:
     """Record and write an operator's export. Return the IDs of the guild and of the export."""
     from hearth.actions.imports.export_writer import write_guild_export
@@ -234,7 +233,7 @@ async def _export_now(scope: OperatorScope, body: GuildSelector) -> tuple[int, i
     return guild_id, id
 
 
-@operation(name="audit_guild_export")
+@operation()
 async def audit_guild_export(scope: GuildScope, export_id: int) -> None:
     """Record an operator's export in the guild's audit log."""
     await scope.write_audit(_build_audit(scope.guild.id, export_id))

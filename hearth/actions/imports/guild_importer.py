@@ -263,6 +263,8 @@ class GuildImporter:
                 *ledger.build_entries(aggregate.id, kind, change.ids),
                 run,
             ]
-            await self.runtime.commit(aggregate, change.save, [], change.events, extra_changes)
+            await self.runtime.commit(
+                aggregate, save=change.save, events=change.events, store_only=extra_changes
+            )
             self.job.run = run
             self._imported[kind].update(change.ids)

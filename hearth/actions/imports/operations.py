@@ -70,7 +70,7 @@ class ImportBotForm(Struct, kw_only=True):
     address: Annotated[str, Meta(min_length=1, max_length=300)] | None = None
 
 
-@operation(name="describe_import_bot")
+@operation()
 async def describe_import_bot(scope: OperatorScope, body: ImportBotForm) -> BotReport:
     """Return a bot's guilds and invite links. The token is not stored.
 
@@ -85,7 +85,7 @@ async def describe_import_bot(scope: OperatorScope, body: ImportBotForm) -> BotR
         ) from None
 
 
-@operation(name="check_import")
+@operation()
 async def check_import(scope: OperatorScope, body: ImportSourceForm) -> ImportObject:
     """Start the preflight check of a source. Only its result is stored."""
     runtime, uses_bot = scope.runtime, body.kind == "discord"
@@ -111,20 +111,20 @@ async def check_import(scope: OperatorScope, body: ImportSourceForm) -> ImportOb
     return await import_object(runtime, run)
 
 
-@operation(name="list_imports")
+@operation()
 async def list_imports(scope: OperatorScope) -> ImportList:
     """List all imports, newest first."""
     runs = await scope.runtime.metadata.list_import_runs()
     return ImportList([await import_object(scope.runtime, run) for run in reversed(runs)])
 
 
-@operation(name="show_import")
+@operation()
 async def show_import(scope: OperatorScope, body: ImportRef) -> ImportObject:
     """Return an import with its check, its progress and its report."""
     return await import_object(scope.runtime, await _get_run(scope.runtime, body.id))
 
 
-@operation(name="preview_import_undo")
+@operation()
 async def preview_import_undo(scope: OperatorScope, body: ImportRef) -> ImportUndoPreview:
     """Count the members and messages that an undo would delete besides the imported ones."""
     run = await _get_run(scope.runtime, body.id)
@@ -133,8 +133,7 @@ async def preview_import_undo(scope: OperatorScope, body: ImportRef) -> ImportUn
     return await count_added_since_import(scope.runtime, run)
 
 
-# On a crash: the callee makes the whole change.
-@operation(name="steer_import")
+@operation()
 async def steer_import(scope: OperatorScope, body: ImportActionForm) -> ImportObject:
     """Start, pause, resume, finish, undo or discard an import."""
     runtime = scope.runtime
@@ -151,7 +150,7 @@ def _is_resumed_already(run: ImportRun, body: ImportActionForm) -> bool:
     return body.step == "resume" and run.state in _WRITING_STATES and body.token is None
 
 
-@operation(name="apply_import_step")
+@operation()
 async def apply_import_step(scope: GuildLeaderScope, body: ImportActionForm) -> ImportObject:
     """Change an import in the process that runs its task."""
     runtime = scope.runtime

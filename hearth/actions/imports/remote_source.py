@@ -70,7 +70,6 @@ class SourceRead(Struct):
     index: int
 
 
-# On a crash: the step only reads.
 class RemoteSource:
     """An `ImportSource` that reads through the coordinator. The port documents its methods."""
 
@@ -147,8 +146,7 @@ def _encode(value: object) -> bytes:
 # In the coordinator
 
 
-# On a crash: the step only reads.
-@operation(name="open_import_source")
+@operation()
 async def open_import_source(scope: SystemScope, source_id: int, body: SourceSpec) -> bytes:
     """Open an export for another leader."""
     runtime = scope.runtime
@@ -161,7 +159,7 @@ async def open_import_source(scope: SystemScope, source_id: int, body: SourceSpe
     return _encode(_Reply())
 
 
-@operation(name="read_import_source")
+@operation()
 async def read_import_source(scope: SystemScope, source_id: int, body: SourceRead) -> bytes:
     """Return the next item, None or an error, with the losses since the last call."""
     served = scope.runtime.imports.served.get(source_id)
@@ -178,7 +176,7 @@ async def read_import_source(scope: SystemScope, source_id: int, body: SourceRea
     return _encode(reply)
 
 
-@operation(name="close_import_source")
+@operation()
 async def close_import_source(scope: SystemScope, source_id: int) -> None:
     """Close an export that another leader has finished reading."""
     if (served := scope.runtime.imports.served.get(source_id)) is not None:

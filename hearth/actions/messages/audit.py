@@ -65,7 +65,7 @@ async def audit_deletion(
         yield DeletionAudit(scope, progress, entries)
 
 
-@operation(name="record_deletion")
+@operation()
 async def record_deletion(scope: GuildScope, body: DeletionProgress) -> None:
     """Write the audit entry of a finished or interrupted deletion."""
     places = [(body.channel_id, message_id) for message_id in body.pending]

@@ -163,7 +163,7 @@ async def _try_action(
         scope.runtime.outbox.finish(entries)
 
 
-@operation(name="resume_automod_action")
+@operation()
 async def resume_automod_action(scope: GuildScope, body: SealedBody) -> None:
     """Run an interrupted action, unless it is done, or its member, message or edit is missing."""
     if scope.caller.kind != "system":
@@ -330,7 +330,7 @@ def _can_quote(
 # Timeouts
 
 
-@operation(name="time_out_caught", commits=True)
+@operation(lock="call")
 async def time_out_caught(scope: GuildScope, body: AutomodTimeout) -> None:
     """Time out a member for an automod violation. A longer timeout is not shortened."""
     if scope.caller.kind != "system":

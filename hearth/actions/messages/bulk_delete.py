@@ -107,7 +107,7 @@ async def delete_selection(
     return await run_shielded(runtime, delete())
 
 
-@operation(name="resume_bulk_deletion")
+@operation()
 async def resume_bulk_deletion(scope: GuildScope, body: BulkDeletion) -> None:
     """Finish an interrupted deletion in its moderator's name, unless it was undone."""
     if scope.caller.kind != "system":
@@ -145,7 +145,6 @@ async def _run_deletion(scope: GuildScope, deletion: BulkDeletion) -> int:
     return total
 
 
-# On a crash: the callee makes the whole change.
 async def run_shielded(runtime: Runtime, work: Awaitable[T]) -> T:
     """Run work to completion even if the caller disconnects, so that its events are published."""
 

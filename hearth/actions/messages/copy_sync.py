@@ -179,7 +179,7 @@ class CopyScope(SystemScope):
         return await runtime.aggregate_id_of(int(params["place_id"])) or 0
 
 
-@operation(name="sync_copy")
+@operation()
 async def sync_copy(scope: CopyScope, body: MessageCopy) -> None:
     """Sync one copy. This runs in the copy's leader, which need not lead the source."""
     runtime, aggregate = scope.runtime, scope.aggregate

@@ -60,7 +60,6 @@ from hearth.core.rate_limits import Rate
 from hearth.core.text.unicode import truncate
 from hearth.core.users.models import User
 from hearth.runtime.dispatch import dispatch_operation
-from hearth.runtime.follow_ups import follow_up
 from hearth.runtime.maintenance import purge_channels
 from hearth.runtime.moderation.dm_gate import (
     can_send_dm,
@@ -81,7 +80,6 @@ def _is_group(params: Params, body: DmCreateForm) -> bool:
     return bool(body.access_tokens) or len(body.user_ids) > 1
 
 
-# On a crash: the step only reads.
 async def _replay_group(scope: Scope, id: str, body: object) -> object:
     """Return the group that an earlier attempt has created."""
     params = {"channel_id": int(id)}
@@ -270,7 +268,7 @@ def _new_recipients(runtime: Runtime, channel_id: int, user_ids: Sequence[int]) 
     return [Recipient(channel_id=channel_id, user_id=i, joined_at_ms=now) for i in user_ids]
 
 
-@operation(name="open_private_channel", commits=True)
+@operation(lock="call")
 async def open_private_channel(scope: ChannelScope, body: OpenDmRequest) -> DmChannelObject:
     """Add a DM to the lists of `user_ids`, and return it as the first of them sees it.
 
@@ -332,7 +330,7 @@ def render_dms(
     ]
 
 
-@operation("PUT", "/channels/{channel_id}/recipients/{user_id}", commits=True, status=201)
+@operation("PUT", "/channels/{channel_id}/recipients/{user_id}", lock="call", status=201)
 async def add_group_dm_user(
     scope: ChannelScope, user_id: int, body: RecipientPut
 ) -> DmChannelObject | None:
@@ -368,20 +366,19 @@ async def add_group_dm_user(
     # Replicas may not have loaded the user yet. Only the user's leader may store that row.
     scope.publish((), save=[user])
     notice = system_message_step(scope, channel.id, MessageType.RECIPIENT_ADD, mentions=(user_id,))
-    async with follow_up(scope, notice) as entries:
-        await scope.commit(
-            save=[replace(recipient, open=True), *([channel] if renamed else [])],
-            store_only=entries,
-            events=[
-                DmChannelCreate(channel, user_id, others),
-                ChannelRecipientAdd(channel.id, user_id),
-                *(_update_events(scope, channel, [*others, user_id]) if renamed else []),
-            ],
-        )
+    await scope.commit(
+        save=[replace(recipient, open=True), *([channel] if renamed else [])],
+        events=[
+            DmChannelCreate(channel, user_id, others),
+            ChannelRecipientAdd(channel.id, user_id),
+            *(_update_events(scope, channel, [*others, user_id]) if renamed else []),
+        ],
+        then=[notice],
+    )
     return None
 
 
-@operation("DELETE", "/channels/{channel_id}/recipients/{user_id}", commits=True)
+@operation("DELETE", "/channels/{channel_id}/recipients/{user_id}", lock="call")
 async def delete_group_dm_user(scope: ChannelScope, user_id: int) -> None:
     """Leave a group, or remove a user as its owner."""
     _require_group_dm(scope)
@@ -416,13 +413,13 @@ async def update_group_dm(scope: ChannelScope, body: ChannelPatch) -> DmChannelO
             notices.append(system_message_step(scope, after.id, kind, content=after.name))
         if after.icon != before.icon:
             notices.append(system_message_step(scope, after.id, MessageType.CHANNEL_ICON_CHANGE))
-        async with follow_up(scope, *notices) as entries:
-            await scope.commit(
-                save=[after],
-                delete=icon.delete,
-                store_only=[*icon.save, *entries],
-                events=_update_events(scope, after, list(scope.snapshot.recipients)),
-            )
+        await scope.commit(
+            save=[after],
+            delete=icon.delete,
+            store_only=icon.save,
+            events=_update_events(scope, after, list(scope.snapshot.recipients)),
+            then=notices,
+        )
     return render_dm(scope, after, caller_id)
 
 
@@ -471,8 +468,7 @@ async def _remove_recipient(scope: ChannelScope, user_id: int) -> None:
     notice = system_message_step(
         scope, channel.id, MessageType.RECIPIENT_REMOVE, mentions=(user_id,)
     )
-    async with follow_up(scope, notice) as entries:
-        await scope.commit(save=save, delete=[removed], events=events, store_only=entries)
+    await scope.commit(save=save, delete=[removed], events=events, then=[notice])
 
 
 def _require_group_dm(scope: ChannelScope) -> None:

@@ -43,7 +43,7 @@ class ForwardSource(Struct):
     guild_id: int | None
 
 
-@operation(name="read_to_forward", needs=P.READ_MESSAGE_HISTORY)
+@operation(needs=P.READ_MESSAGE_HISTORY)
 async def read_to_forward(scope: MessageScope, message_id: int) -> ForwardSource:
     """Return a message of this channel if the caller can read and forward it."""
     message = await try_load_message(scope, message_id)
@@ -62,7 +62,6 @@ async def read_to_forward(scope: MessageScope, message_id: int) -> ForwardSource
     return ForwardSource(message, guild and guild.id)
 
 
-# On a crash: the step only reads.
 async def compose_forward(
     scope: ChannelScope, body: MessageCreateForm, reference: ReferenceRequest
 ) -> Message:

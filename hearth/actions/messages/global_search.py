@@ -129,7 +129,6 @@ def group_by_leader(runtime: Runtime, aggregate_ids: Iterable[int]) -> list[list
     return [*by_leader.values()]
 
 
-# On a crash: the step only reads.
 async def ask_leader(
     runtime: Runtime,
     handler: Callable[[GuildLeaderScope, Body], Awaitable[T]],
@@ -164,7 +163,7 @@ def _merge(query: GlobalSearchQuery, parts: Sequence[PartialResults]) -> Partial
 # In each leader
 
 
-@operation(name="search_in_leader")
+@operation()
 async def search_in_leader(scope: GuildLeaderScope, body: LeaderSearch) -> PartialResults:
     """Search any of this leader's guilds and DMs, with one index query per shard."""
     runtime = scope.runtime

@@ -19,7 +19,7 @@ MAX_GAPS = 32
 """Proxies limit the size of headers, so a response names only the nearest gaps."""
 
 
-@operation("GET", "/channels/{channel_id}/messages", rate=Rate(50, per=5), anywhere=True)
+@operation("GET", "/channels/{channel_id}/messages", rate=Rate(50, per=5), runs_on="any_worker")
 async def list_messages(scope: MessageScope, query: MessagesQuery) -> list[MessageObject]:
     """List a channel's messages, newest first. Empty without READ_MESSAGE_HISTORY."""
     if not scope.has_permission(P.READ_MESSAGE_HISTORY):
@@ -54,7 +54,7 @@ def _format_gaps(gaps: Sequence[tuple[int, int]], near_id: int) -> str:
     "GET",
     "/channels/{channel_id}/messages/{message_id}",
     needs=P.READ_MESSAGE_HISTORY,
-    anywhere=True,
+    runs_on="any_worker",
 )
 async def get_message(scope: MessageScope, message_id: int) -> MessageObject:
     """Return a message."""

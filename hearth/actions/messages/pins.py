@@ -60,7 +60,7 @@ from hearth.runtime.outbox import Step
 from hearth.runtime.scopes import AuditDraft, ChannelScope, MessageScope
 
 
-@operation("GET", "/channels/{channel_id}/messages/pins", anywhere=True)
+@operation("GET", "/channels/{channel_id}/messages/pins", runs_on="any_worker")
 async def list_pins(scope: MessageScope, query: PinsQuery) -> PinnedMessagesObject:
     """List a channel's pins, newest first. Empty without READ_MESSAGE_HISTORY."""
     before_ms = query.before_ms
@@ -101,7 +101,7 @@ async def delete_pin(scope: MessageScope, message_id: int) -> None:
     await _change_pin(scope, message, LogEntry(EntryKind.UNPIN, scope.channel.id, message_id), None)
 
 
-@operation("GET", "/channels/{channel_id}/pins", anywhere=True)
+@operation("GET", "/channels/{channel_id}/pins", runs_on="any_worker")
 async def deprecated_list_pins(scope: MessageScope) -> list[MessageObject]:
     """List a channel's 50 newest pins. Empty without READ_MESSAGE_HISTORY."""
     pins, _ = await _load_pins(scope, 50, None)
@@ -198,7 +198,7 @@ async def _is_applied(scope: ChannelScope, change: PinChange) -> bool:
     return any(id == change.message_id for _, id in pins) == (change.notice is not None)
 
 
-@operation(name="record_pin_change")
+@operation()
 async def record_pin_change(scope: ChannelScope, body: PinChange) -> None:
     """Write a pin's system message and audit entry, unless a crash prevented the change."""
     if is_retry(scope) and not await _is_applied(scope, body):

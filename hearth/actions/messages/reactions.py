@@ -114,7 +114,7 @@ async def delete_user_message_reaction(
     await _remove_reaction(scope, message_id, emoji_name, user_id)
 
 
-@operation("GET", f"{PATH}/{{emoji_name}}", needs=P.READ_MESSAGE_HISTORY, anywhere=True)
+@operation("GET", f"{PATH}/{{emoji_name}}", needs=P.READ_MESSAGE_HISTORY, runs_on="any_worker")
 async def list_message_reactions_by_emoji(
     scope: MessageScope, message_id: int, emoji_name: str, query: ReactionsQuery
 ) -> list[UserObject]:

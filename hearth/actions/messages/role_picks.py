@@ -30,7 +30,6 @@ from hearth.core.messages.reactions import (
 from hearth.core.operations import operation
 from hearth.core.rate_limits import Rate
 from hearth.runtime.dispatch import dispatch
-from hearth.runtime.follow_ups import follow_up
 from hearth.runtime.moderation.read_only import sanction_error
 from hearth.runtime.moderation.role_offers import find_offer_problems, reaction_sync_step
 from hearth.runtime.scopes import ChannelScope, MessageScope
@@ -45,7 +44,6 @@ class RolePick(Struct):
     is_wanted: bool | None
 
 
-# On a crash: the callee makes the whole change.
 async def pick_role(scope: ChannelScope, message_id: int, pick: RolePick) -> None:
     """Make a pick for the caller, under the guild's lock."""
     params = {"channel_id": scope.channel.id, "message_id": message_id}
@@ -72,7 +70,7 @@ async def _can_drop(scope: ChannelScope, menu: RoleMenu, role_id: int) -> bool:
     return not await find_offer_problems(runtime, snapshot, menu.author_id, [role_id])
 
 
-@operation(name="pick_menu_role", commits=True, rate=Rate(30, per=10))
+@operation(lock="call", rate=Rate(30, per=10))
 async def pick_menu_role(scope: MessageScope, message_id: int, body: RolePick) -> None:
     """Give the caller a role from a menu, or take it away."""
     member = scope.require_human()
@@ -100,11 +98,10 @@ async def pick_menu_role(scope: MessageScope, message_id: int, body: RolePick) -
         return
     after = await screen_profile(scope, replace(member, roles=tuple(sorted(roles))), renamed=False)
     steps = [] if menu.has_buttons else [reaction_sync_step(menu, changed)]
-    async with follow_up(scope, *steps) as entries:
-        await scope.commit(save=[after], events=[GuildMemberUpdate(after)], store_only=entries)
+    await scope.commit(save=[after], events=[GuildMemberUpdate(after)], then=steps)
 
 
-@operation(name="sync_picked_reactions")
+@operation()
 async def sync_picked_reactions(scope: ChannelScope, message_id: int, body: ChangedRoles) -> None:
     """Make users' reactions show which of some roles they have now."""
     menu = scope.snapshot.role_menus.get(message_id)

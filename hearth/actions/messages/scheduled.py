@@ -107,7 +107,7 @@ class ScheduledContent(Struct):
     restricted: bool = False
 
 
-@operation("GET", PATH, rate=Rate(10, per=10), anywhere=True, extension=True)
+@operation("GET", PATH, rate=Rate(10, per=10), runs_on="any_worker", extension=True)
 async def list_scheduled_messages(scope: HumanScope) -> list[ScheduledMessageObject]:
     """Return the caller's scheduled messages by time."""
     pending = await scope.runtime.metadata.scheduled_messages(scope.caller.user_id)
@@ -130,12 +130,11 @@ def _get_enforced_nonce(body: ScheduleCreate) -> str | None:
     return f"{body.channel_id}/{body.nonce}" if body.nonce and body.enforce_nonce else None
 
 
-# On a crash: the step only reads.
 @operation(
     "POST",
     PATH,
     rate=Rate(10, per=10),
-    commits=True,
+    lock="call",
     extension=True,
     retry=Creation(ScheduledMessage, _replay_scheduled, nonce=_get_enforced_nonce),
 )
@@ -176,7 +175,7 @@ def _from_form(id: int, user_id: int, body: ScheduleCreate) -> ScheduledMessage:
     )
 
 
-@operation("PATCH", f"{PATH}/{{scheduled_id}}", rate=Rate(10, per=10), commits=True, extension=True)
+@operation("PATCH", f"{PATH}/{{scheduled_id}}", rate=Rate(10, per=10), lock="call", extension=True)
 async def update_scheduled_message(
     scope: HumanScope, scheduled_id: int, body: ScheduleEdit
 ) -> ScheduledMessageObject:
@@ -198,15 +197,13 @@ async def update_scheduled_message(
     return await _save_scheduled(scope, replace(message, error_code=None, error=None, pushed=True))
 
 
-@operation(
-    "DELETE", f"{PATH}/{{scheduled_id}}", rate=Rate(10, per=10), commits=True, extension=True
-)
+@operation("DELETE", f"{PATH}/{{scheduled_id}}", rate=Rate(10, per=10), lock="call", extension=True)
 async def delete_scheduled_message(scope: HumanScope, scheduled_id: int) -> None:
     """Delete a scheduled message that was not sent, with its files."""
     message = await _require_pending(scope, scheduled_id)
     events = [ScheduledMessageDelete(message.user_id, message.id, sent=False)]
     files = attachment_rows(None, message.channel_id, message.user_id, message.files)
-    await scope.runtime.commit(scope.aggregate, [], [message, *files], events)
+    await scope.runtime.commit(scope.aggregate, delete=[message, *files], events=events)
 
 
 async def _require_pending(scope: HumanScope, scheduled_id: int) -> ScheduledMessage:
@@ -231,7 +228,9 @@ async def _save_scheduled(
             *extra_rows,
             ScheduledLogin(scheduled_id=message.id, login=scope.caller.token),
         ]
-    await scope.runtime.commit(scope.aggregate, [], used, events, [message, *extra_rows])
+    await scope.runtime.commit(
+        scope.aggregate, delete=used, events=events, store_only=[message, *extra_rows]
+    )
     return rendered
 
 
@@ -266,7 +265,7 @@ def render_scheduled_message(runtime: Runtime, message: ScheduledMessage) -> Sch
     )
 
 
-@operation(name="check_scheduled", needs=P.SEND_MESSAGES, rate=Rate(20, per=10))
+@operation(needs=P.SEND_MESSAGES, rate=Rate(20, per=10))
 async def check_scheduled(scope: MessageScope, body: ScheduleCreate) -> ScheduledContent:
     """Return the files and stickers of a message that the caller can write in the channel."""
     form = MessageCreateForm(attachments=body.attachments or UNSET)
@@ -335,7 +334,7 @@ async def _try_send(runtime: Runtime, message: ScheduledMessage) -> SendOutcome:
     return SendOutcome(message.id)
 
 
-@operation(name="claim_scheduled", commits=True)
+@operation(lock="call")
 async def claim_scheduled(scope: SystemUserScope) -> list[ScheduledMessage]:
     """Claim and return a user's due messages.
 
@@ -349,11 +348,11 @@ async def claim_scheduled(scope: SystemUserScope) -> list[ScheduledMessage]:
     ]
     started = [replace(message, tried_at_ms=now) for message in due if message.tried_at_ms is None]
     if started:
-        await runtime.commit(scope.aggregate, [], [], [], started)
+        await runtime.commit(scope.aggregate, store_only=started)
     return due
 
 
-@operation(name="post_scheduled", needs=P.SEND_MESSAGES, rate=Rate(5, per=5))
+@operation(needs=P.SEND_MESSAGES, rate=Rate(5, per=5))
 async def post_scheduled(scope: MessageScope, body: ScheduledMessage) -> None:
     """Post a scheduled message, unless an interrupted attempt did so."""
     runtime = scope.runtime
@@ -421,7 +420,7 @@ async def _is_sent(scope: MessageScope, scheduled: ScheduledMessage, after: int)
     return False
 
 
-@operation(name="settle_scheduled", commits=True)
+@operation(lock="call")
 async def settle_scheduled(scope: SystemUserScope, body: SendOutcome) -> None:
     """Delete a sent message, or record its retry time or error."""
     for message in await scope.runtime.metadata.scheduled_messages(int(scope.params["user_id"])):
@@ -429,7 +428,7 @@ async def settle_scheduled(scope: SystemUserScope, body: SendOutcome) -> None:
             continue
         if body.error_code is None and body.again_at_ms is None:
             events = [ScheduledMessageDelete(message.user_id, message.id, sent=True)]
-            await scope.runtime.commit(scope.aggregate, [], [message], events)
+            await scope.runtime.commit(scope.aggregate, delete=[message], events=events)
             return
         pending = replace(
             message,
@@ -448,11 +447,11 @@ async def settle_scheduled(scope: SystemUserScope, body: SendOutcome) -> None:
         # Record the pending push in the same transaction. `settle_refusal` clears it.
         pending = replace(pending, pushed=not has_device)
         await runtime.commit(
-            scope.aggregate, [], [], [await _failure_event(runtime, pending)], [pending]
+            scope.aggregate, events=[await _failure_event(runtime, pending)], store_only=[pending]
         )
 
 
-@operation(name="settle_refusal", commits=True)
+@operation(lock="call")
 async def settle_refusal(scope: SystemUserScope, body: FailureNotified) -> None:
     """Mark a failed message's push notification as delivered or unnecessary."""
     for message in await scope.runtime.metadata.scheduled_messages(int(scope.params["user_id"])):
@@ -460,7 +459,7 @@ async def settle_refusal(scope: SystemUserScope, body: FailureNotified) -> None:
             await scope.runtime.write([replace(message, pushed=True)])
 
 
-@operation(name="repeat_refusals", commits=True)
+@operation(lock="call")
 async def repeat_refusals(scope: SystemUserScope) -> None:
     """Resend a user's undelivered failure notifications."""
     messages = await scope.runtime.metadata.scheduled_messages(int(scope.params["user_id"]))

@@ -206,14 +206,14 @@ class IndexRebuildResult(msgspec.Struct):
 
 
 # On a crash: the caller repeats what is missing.
-@operation(name="rebuild_search")
+@operation()
 async def rebuild_search(scope: OperatorScope) -> IndexRebuildResult:
     """Clear the search index. The server rebuilds it immediately, or at its next start."""
     counts = await dispatch_to_all(scope.runtime, clear_leader_search, SYSTEM, {})
     return IndexRebuildResult(sum(counts))
 
 
-@operation(name="clear_leader_search", any_leader=True)
+@operation(runs_on="any_leader")
 async def clear_leader_search(scope: SystemScope) -> int:
     """Clear this leader's search index."""
     return await clear_search_index(scope.runtime)

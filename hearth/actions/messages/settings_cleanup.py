@@ -46,7 +46,7 @@ async def delete_orphaned_settings(runtime: Runtime, channel_id: int | None = No
         await throttle_since(started_at)
 
 
-@operation(name="forget_channel_settings", commits=True)
+@operation(lock="call")
 async def forget_channel_settings(scope: SystemUserScope) -> None:
     """Delete a user's notification settings of channels that no longer exist."""
     runtime, user_id = scope.runtime, int(scope.params["user_id"])
@@ -64,4 +64,4 @@ async def forget_channel_settings(scope: SystemUserScope) -> None:
             settings = notification_settings_object(after, now_ms)
             events.append(UserGuildSettingsUpdate(user_id, settings))
     if save:
-        await runtime.commit(scope.aggregate, [], [], events, save)
+        await runtime.commit(scope.aggregate, events=events, store_only=save)

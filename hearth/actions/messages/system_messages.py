@@ -47,7 +47,7 @@ def system_message_step(
     return Step("post_system_message", {"channel_id": channel_id}, draft)
 
 
-@operation(name="post_system_message")
+@operation()
 async def post_system_message(scope: ChannelScope, body: Message) -> None:
     """Post a draft, unless an interrupted attempt did so."""
     nonce = step_nonce(scope.params["outbox_id"])

@@ -104,7 +104,7 @@ async def prepare_thread_for_message(scope: ChannelScope, message: Message) -> N
         await dispatch(scope.runtime, enter_thread, SYSTEM, params, body)
 
 
-@operation(name="enter_thread", commits=True)
+@operation(lock="call")
 async def enter_thread(scope: ChannelScope, body: EnterThreadRequest) -> None:
     """Unarchive a thread and add members, because a message is about to be sent."""
     if scope.caller.kind != "system":

@@ -15,7 +15,7 @@ MAX_COUNT = 50_000
     "/channels/{channel_id}/messages/count",
     needs=P.READ_MESSAGE_HISTORY,
     rate=Rate(30, per=10),
-    anywhere=True,
+    runs_on="any_worker",
     extension=True,
 )
 async def count_messages(scope: MessageScope, query: MessageCountQuery) -> MessageCount:

@@ -120,7 +120,7 @@ async def _render(
 # In each leader
 
 
-@operation(name="look_up_users_in_leader")
+@operation()
 async def look_up_users_in_leader(scope: GuildLeaderScope, body: LeaderLookup) -> SeenUsers:
     """Return who appears in the messages that a user can read in this leader's guilds and DMs."""
     runtime = scope.runtime

@@ -126,17 +126,17 @@ async def ack_my_cases(scope: HumanScope) -> None:
     if unseen:
         async with follow_up(scope, *steps) as entries:
             events = [CasesUpdate(caller_id)] if direct else []
-            await runtime.write_and_notify([*direct, *entries], events)
+            await runtime.write([*direct, *entries], events=events)
 
 
-@operation(name="mark_cases_seen", commits=True)
+@operation(lock="call")
 async def mark_cases_seen(scope: GuildScope, user_id: int) -> None:
     """Mark a user's case outcomes in one guild as read, under the same lock as decisions."""
     unseen = await _list_unseen(scope.runtime, user_id)
     if ids := str(scope.params.get("ids", "")).split():  # A retry must not hide later outcomes.
         unseen = [case for case in unseen if str(case.id) in ids]
     seen = [replace(case, seen=True) for case in unseen if case.guild_id == scope.guild.id]
-    await scope.runtime.write_and_notify(seen, [CasesUpdate(user_id)])
+    await scope.runtime.write(seen, events=[CasesUpdate(user_id)])
 
 
 async def _list_unseen(runtime: Runtime, user_id: int) -> list[Report | Appeal]:
@@ -150,7 +150,7 @@ async def _list_unseen(runtime: Runtime, user_id: int) -> list[Report | Appeal]:
 @operation(
     "POST",
     "/guilds/{guild_id}/appeals",
-    commits=True,
+    lock="call",
     rate=Rate(5, per=60),
     extension=True,
     retry=Action(),
@@ -222,7 +222,7 @@ async def load_appeals(
     "PATCH",
     "/guilds/{guild_id}/appeals/{appeal_id}",
     needs=P.BAN_MEMBERS,
-    commits=True,
+    lock="call",
     extension=True,
 )
 async def decide_appeal(scope: GuildScope, appeal_id: int, body: AppealDecision) -> AppealObject:

@@ -46,13 +46,13 @@ _WRITE_RATE = Rate(20, per=10)
 _ALERT_CHANNEL_TYPES = (ChannelType.GUILD_TEXT, ChannelType.GUILD_ANNOUNCEMENT)
 
 
-@operation("GET", RULES_PATH, needs=P.MANAGE_GUILD, anywhere=True)
+@operation("GET", RULES_PATH, needs=P.MANAGE_GUILD, runs_on="any_worker")
 async def list_auto_moderation_rules(scope: GuildScope) -> list[RuleObject]:
     """Return a guild's automod rules."""
     return [rule_object(rule) for rule in scope.snapshot.automod_rules.values()]
 
 
-@operation("GET", RULE_PATH, needs=P.MANAGE_GUILD, anywhere=True)
+@operation("GET", RULE_PATH, needs=P.MANAGE_GUILD, runs_on="any_worker")
 async def get_auto_moderation_rule(scope: GuildScope, rule_id: int) -> RuleObject:
     """Return one automod rule."""
     return rule_object(_get_rule(scope, rule_id))
@@ -62,8 +62,7 @@ async def get_auto_moderation_rule(scope: GuildScope, rule_id: int) -> RuleObjec
     "POST",
     RULES_PATH,
     needs=P.MANAGE_GUILD,
-    commits=True,
-    releases_lock=True,
+    lock="batches",
     rate=_WRITE_RATE,
     retry=refetch(AutomodRule, get_auto_moderation_rule),
 )
@@ -81,9 +80,7 @@ async def create_auto_moderation_rule(scope: GuildScope, body: RuleCreate) -> Ru
     return rule_object(rule)
 
 
-@operation(
-    "PATCH", RULE_PATH, needs=P.MANAGE_GUILD, commits=True, releases_lock=True, rate=_WRITE_RATE
-)
+@operation("PATCH", RULE_PATH, needs=P.MANAGE_GUILD, lock="batches", rate=_WRITE_RATE)
 async def update_auto_moderation_rule(
     scope: GuildScope, rule_id: int, body: RulePatch
 ) -> RuleObject:
@@ -105,9 +102,7 @@ async def update_auto_moderation_rule(
     return rule_object(after)
 
 
-@operation(
-    "DELETE", RULE_PATH, needs=P.MANAGE_GUILD, commits=True, releases_lock=True, rate=_WRITE_RATE
-)
+@operation("DELETE", RULE_PATH, needs=P.MANAGE_GUILD, lock="batches", rate=_WRITE_RATE)
 async def delete_auto_moderation_rule(scope: GuildScope, rule_id: int) -> None:
     """Delete an automod rule. Members it quarantined for their names are released."""
     rule = _get_rule(scope, rule_id)

@@ -38,7 +38,7 @@ REQUIRED_PERMISSIONS = {
 @operation(
     "POST",
     "/guilds/{guild_id}/members/actions",
-    commits=True,
+    lock="call",
     rate=Rate(10, per=10),
     extension=True,
     retry=Action(stores_response=True),

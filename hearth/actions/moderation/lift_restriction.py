@@ -54,7 +54,7 @@ T = TypeVar("T", bound=Struct)
 _RESTORED = FieldChange("restored", None, True)
 
 
-@operation(name="lift_guild_restriction", commits=True, releases_lock=True)
+@operation(lock="batches")
 async def lift_guild_restriction(scope: GuildScope, body: KeptRestriction) -> bool:
     """Give back what the backup allowed. Return False if a later change has replaced it."""
     if scope.caller.kind != "system":

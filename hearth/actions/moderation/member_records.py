@@ -109,7 +109,7 @@ async def _replay_note(scope: GuildScope, id: str, body: object) -> ModeratorNot
 @operation(
     "POST",
     "/guilds/{guild_id}/people/{user_id}/notes",
-    commits=True,
+    lock="call",
     status=201,
     extension=True,
     retry=Creation(ModeratorNote, _replay_note),
@@ -137,7 +137,7 @@ async def create_moderator_note(
 
 
 @operation(
-    "DELETE", "/guilds/{guild_id}/people/{user_id}/notes/{note_id}", commits=True, extension=True
+    "DELETE", "/guilds/{guild_id}/people/{user_id}/notes/{note_id}", lock="call", extension=True
 )
 async def delete_moderator_note(scope: ModeratorScope, user_id: int, note_id: int) -> None:
     """Delete your own note. The guild owner can delete any note."""

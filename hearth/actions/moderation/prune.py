@@ -70,8 +70,7 @@ async def list_prunable_members(scope: GuildScope, query: PrunedMembersQuery) ->
     "POST",
     "/guilds/{guild_id}/prune",
     needs=REQUIRED_PERMISSIONS,
-    commits=True,
-    releases_lock=True,
+    lock="batches",
     rate=Rate(5, per=60),
     retry=Action(stores_response=True),
 )
@@ -106,7 +105,7 @@ class PendingPrune(Struct):
     member_ids: list[int]
 
 
-@operation(name="resume_prune", commits=True)
+@operation(lock="call")
 async def resume_prune(scope: GuildScope, body: PendingPrune) -> None:
     """Remove those who are still inactive, unless a prune was undone or its moderator demoted."""
     resume_as_moderator(scope, body)

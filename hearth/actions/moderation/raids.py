@@ -56,7 +56,7 @@ TIMESTAMP_FIELDS = {
 """The guild's timestamp fields, by audit log key."""
 
 
-@operation("PUT", "/guilds/{guild_id}/incident-actions", needs=P.MANAGE_GUILD, commits=True)
+@operation("PUT", "/guilds/{guild_id}/incident-actions", needs=P.MANAGE_GUILD, lock="call")
 async def update_guild_incident_actions(
     scope: GuildScope, body: IncidentActions
 ) -> IncidentsObject:
@@ -101,11 +101,7 @@ async def get_raid_protection(scope: GuildScope) -> RaidProtectionObject:
 
 
 @operation(
-    "PATCH",
-    "/guilds/{guild_id}/raid-protection",
-    needs=P.MANAGE_GUILD,
-    commits=True,
-    extension=True,
+    "PATCH", "/guilds/{guild_id}/raid-protection", needs=P.MANAGE_GUILD, lock="call", extension=True
 )
 async def update_raid_protection(
     scope: GuildScope, body: RaidProtectionPatch
@@ -135,8 +131,7 @@ async def list_raid_queue(scope: GuildScope) -> list[MemberObject]:
     "POST",
     "/guilds/{guild_id}/raid-queue",
     needs=P.KICK_MEMBERS,
-    commits=True,
-    releases_lock=True,
+    lock="batches",
     extension=True,
     retry=Action(stores_response=True),
 )
@@ -200,7 +195,7 @@ async def _decide_in_batches(scope: GuildScope, action: str, members: list[Membe
     return [member for member in members if member.user_id not in waiting]
 
 
-@operation(name="resume_queue_decision", commits=True)
+@operation(lock="call")
 async def resume_queue_decision(scope: GuildScope, body: PendingDecision) -> None:
     """Decide about those still in the queue, unless undone or the moderator was demoted."""
     resume_as_moderator(scope, body)

@@ -87,7 +87,7 @@ async def _replay_report(scope: GuildScope, id: str, body: object) -> FiledRepor
 @operation(
     "POST",
     "/channels/{channel_id}/messages/{message_id}/reports",
-    commits=True,
+    lock="call",
     rate=_REPORT_RATE,
     extension=True,
     retry=Creation(Report, _replay_report),
@@ -128,7 +128,7 @@ async def report_message(
 @operation(
     "POST",
     "/guilds/{guild_id}/members/{user_id}/reports",
-    commits=True,
+    lock="call",
     rate=_REPORT_RATE,
     extension=True,
     retry=Creation(Report, _replay_report),
@@ -287,7 +287,7 @@ async def list_reports(scope: GuildScope, query: QueueQuery) -> list[ReportObjec
     "PATCH",
     "/guilds/{guild_id}/reports/{report_id}",
     needs=P.MODERATE_MEMBERS,
-    commits=True,
+    lock="call",
     extension=True,
 )
 async def decide_report(scope: GuildScope, report_id: int, body: ReportDecision) -> ReportObject:

@@ -309,7 +309,6 @@ def _is_from_abandoned_ids(runtime: Runtime, digest: Digest) -> bool:
     return not runtime.has_peers and digest.message_id > runtime.ids.last
 
 
-# On a crash: the step only reads.
 async def _ask(runtime: Runtime, handler: Handler[T], params: Params, query: Struct) -> T | None:
     """Call the leader of a guild or channel. Return None if that guild or channel is gone."""
     try:
@@ -320,7 +319,7 @@ async def _ask(runtime: Runtime, handler: Handler[T], params: Params, query: Str
         return None
 
 
-@operation(name="list_role_member_ids")
+@operation()
 async def list_role_member_ids(scope: GuildScope, body: RoleMembersQuery) -> list[int]:
     """Return the members whom a role mention applies to."""
     if scope.caller.kind != "system":
@@ -331,7 +330,7 @@ async def list_role_member_ids(scope: GuildScope, body: RoleMembersQuery) -> lis
     return [id for id in ids if body.partitions is None or partition_of(id) in body.partitions]
 
 
-@operation(name="summarize_missed")
+@operation()
 async def summarize_missed(scope: ChannelScope, body: MissedQuery) -> DigestContent:
     """Return a channel's part of a digest: the messages that the user should hear about."""
     if scope.caller.kind != "system":

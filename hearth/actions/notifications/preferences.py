@@ -30,7 +30,7 @@ async def load_preferences(runtime: Runtime, user_id: int) -> NotificationPrefer
     return parse_preferences(await runtime.metadata.setting(user_id, PREFERENCES_SETTING_KIND))
 
 
-@operation("GET", "/users/@me/notification-preferences", anywhere=True, extension=True)
+@operation("GET", "/users/@me/notification-preferences", runs_on="any_worker", extension=True)
 async def get_notification_preferences(scope: HumanScope) -> PreferencesObject:
     """Return the caller's notification preferences."""
     return preferences_object(await load_preferences(scope.runtime, scope.caller.user_id))
@@ -40,7 +40,7 @@ async def get_notification_preferences(scope: HumanScope) -> PreferencesObject:
     "PATCH",
     "/users/@me/notification-preferences",
     rate=Rate(30, per=60),
-    commits=True,
+    lock="call",
     extension=True,
 )
 async def update_notification_preferences(
@@ -53,7 +53,9 @@ async def update_notification_preferences(
     result = preferences_object(after)
     if after != before:
         event = NotificationPreferencesUpdate(caller_id, result)
-        await runtime.commit(scope.aggregate, [], [], [event], [preferences_row(caller_id, after)])
+        await runtime.commit(
+            scope.aggregate, events=[event], store_only=[preferences_row(caller_id, after)]
+        )
     return result
 
 

@@ -70,7 +70,7 @@ async def list_saved_messages(scope: HumanScope) -> list[SavedMessageObject]:
     "PUT",
     "/users/@me/saved-messages/{channel_id}/{message_id}",
     rate=Rate(30, per=10),
-    commits=True,
+    lock="call",
     extension=True,
 )
 async def save_message(
@@ -100,7 +100,7 @@ async def save_message(
         raise ApiError(UNKNOWN_MESSAGE)
     result = saved_message_object(saved, await runtime.guild_id_of(channel_id), summaries[0])
     await runtime.commit(
-        scope.aggregate, [], [], [SavedMessageCreate(caller_id, encode(result))], [saved]
+        scope.aggregate, events=[SavedMessageCreate(caller_id, encode(result))], store_only=[saved]
     )
     return result
 
@@ -109,7 +109,7 @@ async def save_message(
     "DELETE",
     "/users/@me/saved-messages/{channel_id}/{message_id}",
     rate=Rate(30, per=10),
-    commits=True,
+    lock="call",
     extension=True,
 )
 async def delete_saved_message(scope: HumanScope, channel_id: int, message_id: int) -> None:
@@ -118,7 +118,7 @@ async def delete_saved_message(scope: HumanScope, channel_id: int, message_id: i
     for saved_message in await scope.runtime.metadata.saved_messages(caller_id):
         if saved_message.message_id == message_id and saved_message.channel_id == channel_id:
             events = [SavedMessageDelete(caller_id, channel_id, message_id)]
-            await scope.runtime.commit(scope.aggregate, [], [saved_message], events)
+            await scope.runtime.commit(scope.aggregate, delete=[saved_message], events=events)
             return
     raise ApiError(UNKNOWN_MESSAGE)
 
@@ -157,7 +157,6 @@ def _can_see(scope: MessageScope, channel_id: int) -> bool:
     return channel is not None and scope.has_message_access(channel)
 
 
-# On a crash: the step only reads.
 async def _load_summaries(
     runtime: Runtime, caller: Principal, channel_id: int, message_ids: list[int]
 ) -> list[SavedMessageSummary]:
@@ -224,7 +223,7 @@ async def send_due_reminders(runtime: Runtime) -> bool:
     return len(due) == BATCH_SIZE and not failed
 
 
-@operation(name="tell_reminders", commits=True)
+@operation(name="tell_reminders", lock="call")
 async def publish_reminders(scope: SystemUserScope) -> None:
     """Send a user's due reminders to their clients and devices."""
     runtime, user_id = scope.runtime, int(scope.params["user_id"])
@@ -250,10 +249,10 @@ async def publish_reminders(scope: SystemUserScope) -> None:
         )
         for saved_message in result
     ]
-    await runtime.commit(scope.aggregate, [], [], events, updated)
+    await runtime.commit(scope.aggregate, events=events, store_only=updated)
 
 
-@operation(name="settle_reminders", commits=True)
+@operation(name="settle_reminders", lock="call")
 async def mark_reminders_delivered(scope: SystemUserScope, body: DeliveredReminders) -> None:
     """Mark reminders as pushed, or as not needing a push."""
     message_ids = {*body.message_ids}
@@ -266,7 +265,7 @@ async def mark_reminders_delivered(scope: SystemUserScope, body: DeliveredRemind
     await scope.runtime.write([saved_message for saved_message in done if saved_message.told])
 
 
-@operation(name="repeat_reminders", commits=True)
+@operation(name="repeat_reminders", lock="call")
 async def requeue_reminders(scope: SystemUserScope) -> None:
     """Requeue a user's reminders that never reached their devices."""
     saved = await scope.runtime.metadata.saved_messages(int(scope.params["user_id"]))

@@ -23,7 +23,6 @@ def parse_unsubscribe_code(runtime: Runtime, code: str) -> int:
     return int(plain)
 
 
-# On a crash: the callee makes the whole change.
 async def unsubscribe(runtime: Runtime, code: str) -> None:
     """Turn off digests for the code's user. Raises 50020 if the code is invalid."""
     caller = Principal(kind="user", user_id=parse_unsubscribe_code(runtime, code))

@@ -65,14 +65,14 @@ async def list_my_authorizations(scope: HumanScope) -> list[AuthorizationObject]
     return await list_user_authorizations(scope.runtime, scope.caller.user_id)
 
 
-@operation("DELETE", "/oauth2/tokens/{application_id}", commits=True, extension=True)
+@operation("DELETE", "/oauth2/tokens/{application_id}", lock="call", extension=True)
 async def delete_my_authorization(scope: HumanScope, application_id: int) -> None:
     """Revoke all codes and tokens that the caller gave an application. Its bots stay."""
     if not await _delete_authorization(scope.runtime, scope.caller.user_id, application_id):
         raise ApiError(UNKNOWN_APPLICATION)
 
 
-@operation(name="end_authorization", commits=True)
+@operation(name="end_authorization", lock="call")
 async def revoke_authorization(scope: SystemUserScope, application_id: int) -> None:
     """Revoke an authorization under the user's lock."""
     await _delete_authorization(scope.runtime, int(scope.params["user_id"]), application_id)

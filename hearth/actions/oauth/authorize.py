@@ -98,7 +98,7 @@ async def _list_guild_choices(
 
 
 @operation(
-    "POST", "/oauth2/authorize", commits=True, rate=Rate(30, per=60), extension=True, retry=Action()
+    "POST", "/oauth2/authorize", lock="call", rate=Rate(30, per=60), extension=True, retry=Action()
 )
 async def answer_oauth2_request(
     scope: HumanScope, query: AuthorizeQuery, body: AuthorizeBody
@@ -184,7 +184,7 @@ async def _store_code(
     )
     events = [] if is_repeated and await is_recorded_today(runtime, event.row) else [event]
     rows = [after, code, *(event.row for event in events), *entries]
-    await runtime.commit(scope.aggregate, [], expired, events, rows)
+    await runtime.commit(scope.aggregate, delete=expired, events=events, store_only=rows)
 
 
 def _build_redirect(

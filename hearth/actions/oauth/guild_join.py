@@ -21,7 +21,7 @@ from hearth.runtime.scopes import GuildScope
     "PUT",
     "/guilds/{guild_id}/members/{user_id}",
     needs=P.CREATE_INSTANT_INVITE,
-    commits=True,
+    lock="call",
     status=201,
 )
 async def add_guild_member(scope: GuildScope, user_id: int, body: MemberPut) -> MemberObject | None:

@@ -62,7 +62,7 @@ def webhook_step(runtime: Runtime, user_id: int, channel_id: int, application_id
     return Step("resume_webhook_grant", {"user_id": user_id, "channel_id": channel_id}, request)
 
 
-@operation(name="resume_webhook_grant")
+@operation()
 async def resume_webhook_grant(scope: SystemUserScope, body: IncomingWebhookRequest) -> None:
     """Finish an interrupted grant, if the user still authorizes it and may still give it."""
     runtime, user_id = scope.runtime, int(scope.params["user_id"])
@@ -86,7 +86,7 @@ async def grant_webhook(
     return await dispatch(runtime, create_incoming_webhook, caller, params, request)
 
 
-@operation(name="create_incoming_webhook", needs=P.MANAGE_WEBHOOKS, commits=True)
+@operation(needs=P.MANAGE_WEBHOOKS, lock="call")
 async def create_incoming_webhook(
     scope: ChannelScope, body: IncomingWebhookRequest
 ) -> dict[str, Any]:

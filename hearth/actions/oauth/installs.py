@@ -38,7 +38,7 @@ from hearth.core.outbox import OutboxEntry
 from hearth.core.permissions import ALL_PERMISSIONS, P
 from hearth.core.users.models import Application
 from hearth.runtime.dispatch import dispatch
-from hearth.runtime.follow_ups import follow_up, unfinished_entries
+from hearth.runtime.follow_ups import unfinished_entries
 from hearth.runtime.oauth import is_active, user_principal
 from hearth.runtime.outbox import Step
 from hearth.runtime.runtime import Runtime
@@ -73,7 +73,7 @@ def install_step(user_id: int, guild_id: int, request: InstallRequest) -> Step:
     return Step("resume_install", {"user_id": user_id, "guild_id": guild_id}, request)
 
 
-@operation(name="resume_install")
+@operation()
 async def resume_install(scope: GuildLeaderScope, user_id: int, body: InstallRequest) -> None:
     """Finish an interrupted grant, if the user still authorizes it and may still give it."""
     runtime = scope.runtime
@@ -84,7 +84,7 @@ async def resume_install(scope: GuildLeaderScope, user_id: int, body: InstallReq
         await install_in_guild(runtime, caller, scope.aggregate.id, body, entries)
 
 
-@operation(name="install_application", needs=P.MANAGE_GUILD, commits=True)
+@operation(needs=P.MANAGE_GUILD, lock="call")
 async def install_application(scope: GuildScope, body: InstallRequest) -> None:
     """Add an application to a guild. A user who adds a bot again becomes its sponsor."""
     if scope.caller.kind != "user":
@@ -155,14 +155,14 @@ async def install_application(scope: GuildScope, body: InstallRequest) -> None:
                 user_id=scope.caller.user_id,
                 target_id=application.id,
             )
-            async with follow_up(scope, *steps) as entries:
-                await scope.commit(
-                    save=save,
-                    delete=finished,
-                    audit=audit,
-                    events=events,
-                    store_only=[*entries, *admission.entries, added.row],
-                )
+            await scope.commit(
+                save=save,
+                delete=finished,
+                audit=audit,
+                events=events,
+                store_only=[*admission.entries, added.row],
+                then=steps,
+            )
 
 
 async def _check_limits(scope: GuildScope, bot_id: int, *, with_bot: bool) -> None:

@@ -96,10 +96,7 @@ async def list_guild_integrations(scope: GuildScope) -> list[IntegrationObject]:
 
 
 @operation(
-    "DELETE",
-    "/guilds/{guild_id}/integrations/{integration_id}",
-    needs=P.MANAGE_GUILD,
-    commits=True,
+    "DELETE", "/guilds/{guild_id}/integrations/{integration_id}", needs=P.MANAGE_GUILD, lock="call"
 )
 async def delete_guild_integration(scope: GuildScope, integration_id: int) -> None:
     """Remove an application from a guild, with its bot, the bot's role and its webhooks."""
@@ -140,7 +137,7 @@ async def get_guild_bot(scope: GuildScope, user_id: int) -> GuildBotObject:
     "PUT",
     "/guilds/{guild_id}/bots/{user_id}/sponsor",
     needs=P.MANAGE_GUILD,
-    commits=True,
+    lock="call",
     extension=True,
 )
 async def take_over_guild_bot(scope: GuildScope, user_id: int) -> None:

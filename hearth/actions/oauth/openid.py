@@ -58,7 +58,7 @@ def build_discovery_document(origin: str) -> dict[str, Any]:
     }
 
 
-@operation("GET", "/oauth2/keys", any_leader=True)
+@operation("GET", "/oauth2/keys", runs_on="any_leader")
 async def get_public_keys(scope: PublicScope) -> KeysObject:
     """Return the public key that verifies ID tokens."""
     key = await _get_signing_key(scope.runtime)

@@ -59,7 +59,7 @@ class TokenGrant(Struct):
     entries: list[OutboxEntry] = []
 
 
-@operation("POST", "/oauth2/token", rate=RATE, quiet=True, any_leader=True, extension=True)
+@operation("POST", "/oauth2/token", rate=RATE, quiet=True, runs_on="any_leader", extension=True)
 async def create_oauth2_token(scope: PublicScope, body: TokenForm) -> OAuthTokenObject:
     """Return a Bearer token for a code, a refresh token, or the application's own credentials."""
     runtime, application = scope.runtime, await authenticate_client(scope, body)
@@ -231,7 +231,7 @@ async def _issue_tokens(
     return response
 
 
-@operation(name="store_oauth2_token", commits=True)
+@operation(lock="call")
 async def store_oauth2_token(scope: SystemUserScope, body: TokenGrant) -> None:
     """Store a token under the user's lock, so that each code and refresh token works once."""
     runtime, token = scope.runtime, body.token
@@ -286,8 +286,9 @@ async def _consume_code(
     return replace(code, used=True)
 
 
-# On a crash: the callee makes the whole change.
-@operation("POST", "/oauth2/token/revoke", rate=RATE, quiet=True, any_leader=True, extension=True)
+@operation(
+    "POST", "/oauth2/token/revoke", rate=RATE, quiet=True, runs_on="any_leader", extension=True
+)
 async def revoke_oauth2_token(scope: PublicScope, body: RevokeForm) -> dict[str, str]:
     """Revoke a token's whole authorization. Unknown tokens are ignored."""
     runtime, application = scope.runtime, await authenticate_client(scope, body)

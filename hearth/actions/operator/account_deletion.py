@@ -67,14 +67,14 @@ class UserDeleteForm(UserSelector):
 # Self-service
 
 
-@operation("POST", "/users/@me/disable", commits=True, extension=True)
+@operation("POST", "/users/@me/disable", lock="call", extension=True)
 async def disable_my_account(scope: HumanScope, body: PasswordForm) -> None:
     """Disable the caller's account and end its sessions. Log in with `undelete` to revert."""
     await reauthenticate(scope, body.password)
     await set_account_state(scope, DISABLED)
 
 
-@operation("POST", "/users/@me/delete", commits=True, extension=True)
+@operation("POST", "/users/@me/delete", lock="call", extension=True)
 async def delete_my_account(scope: HumanScope, body: PasswordForm) -> None:
     """Delete the caller's account and bots. Their messages remain, anonymized.
 
@@ -88,7 +88,7 @@ async def delete_my_account(scope: HumanScope, body: PasswordForm) -> None:
 # Operator actions
 
 
-@operation(name="suspend_user")
+@operation()
 async def suspend_user(scope: OperatorScope, body: UserSelector) -> None:
     """Suspend a user or bot: end their sessions and block logins."""
     await _request_suspension(
@@ -96,13 +96,12 @@ async def suspend_user(scope: OperatorScope, body: UserSelector) -> None:
     )
 
 
-@operation(name="restore_user")
+@operation()
 async def restore_user(scope: OperatorScope, body: UserSelector) -> None:
     """Re-enable a user or bot account."""
     await _request_suspension(scope, body, SuspensionForm(ACTIVE))
 
 
-# On a crash: the callee makes the whole change.
 async def _request_suspension(
     scope: OperatorScope, body: UserSelector, request: SuspensionForm
 ) -> None:
@@ -112,7 +111,7 @@ async def _request_suspension(
     await dispatch(scope.runtime, set_disabled, SYSTEM, {"user_id": user.id}, request)
 
 
-@operation(name="set_disabled", commits=True)
+@operation(lock="call")
 async def set_disabled(scope: SystemUserScope, body: SuspensionForm) -> None:
     """Suspend or restore a user, under the lock of the user's aggregate."""
     runtime, user_id = scope.runtime, int(scope.params["user_id"])
@@ -123,7 +122,7 @@ async def set_disabled(scope: SystemUserScope, body: SuspensionForm) -> None:
 
 
 # On a crash: an outbox entry repeats the step.
-@operation(name="delete_user")
+@operation()
 async def delete_user(scope: OperatorScope, body: UserDeleteForm) -> None:
     """Delete a user or bot account. With `purge`, also delete its messages.
 
@@ -146,7 +145,7 @@ async def delete_user(scope: OperatorScope, body: UserDeleteForm) -> None:
 
 
 # On a crash: an outbox entry repeats the step.
-@operation(name="purge_user")
+@operation()
 async def purge_user(scope: SystemScope, user_id: int) -> None:
     """Delete an account if it still exists, and then its messages."""
     runtime = scope.runtime
@@ -158,7 +157,7 @@ async def purge_user(scope: SystemScope, user_id: int) -> None:
     await purge_users(runtime, [user_id])
 
 
-@operation(name="erase_user", commits=True)
+@operation(lock="call")
 async def erase_user(scope: SystemUserScope) -> None:
     """Delete a user, under the lock of the user's aggregate."""
     keep_one, by_user = (bool(scope.params.get(name)) for name in ("keep_one", "by_user"))
@@ -291,7 +290,7 @@ async def finish_deletions(runtime: Runtime) -> None:
         await purge_users(runtime, purged)
 
 
-@operation(name="forget_user", commits=True)
+@operation(lock="call")
 async def forget_user(scope: SystemUserScope) -> None:
     """Finish the deletion of a user, under the lock of the user's aggregate."""
     user_id = int(scope.params["user_id"])
@@ -349,4 +348,6 @@ async def _anonymize(runtime: Runtime, aggregate: Aggregate, user_id: int) -> No
             events.append(
                 RelationshipRemove(incoming.user_id, user_id, incoming.type, incoming.nickname)
             )
-    await runtime.commit(aggregate, [after], deleted, events, retained)
+    await runtime.commit(
+        aggregate, save=[after], delete=deleted, events=events, store_only=retained
+    )

@@ -81,7 +81,7 @@ class UserHistory(Struct):
 
 
 # On a crash: the effect is that of a lost response.
-@operation(name="recover_user")
+@operation()
 async def recover_user(scope: OperatorScope, body: AccountRecoveryForm) -> RecoveredAccount:
     """Remove a user's login methods or second factor, their sessions, and what is recent.
 
@@ -93,7 +93,7 @@ async def recover_user(scope: OperatorScope, body: AccountRecoveryForm) -> Recov
 
 
 # On a crash: the effect is that of a lost response.
-@operation(name="secure_user")
+@operation()
 async def secure_user(scope: OperatorScope, body: UserSelector) -> RecoveredAccount:
     """End all access to an account, and return a password reset link for its owner."""
     params = {"user_id": await _begin_recovery(scope, "secure_user", body.user)}
@@ -126,7 +126,7 @@ async def _finish_recovery(
     return RecoveredAccount(link, ended, await load_review(runtime, user_id, session_id=None))
 
 
-@operation(name="remove_ways_in", commits=True)
+@operation(lock="call")
 async def remove_ways_in(scope: SystemUserScope, body: LoginRemovalForm) -> list[ReviewItem] | None:
     """Remove login methods and end all sessions. Removing them all also secures the account.
 
@@ -143,7 +143,7 @@ async def remove_ways_in(scope: SystemUserScope, body: LoginRemovalForm) -> list
     return plan.ended_items()
 
 
-@operation(name="end_all_access", commits=True)
+@operation(lock="call")
 async def end_all_access(scope: SystemUserScope) -> list[ReviewItem]:
     """Secure an account under its user's lock, and return what has ended."""
     plan = await plan_revocation(scope, Trigger.SECURE, trusts_signup=_is_past_signup(scope))
@@ -157,7 +157,7 @@ def _is_past_signup(scope: SystemUserScope) -> bool:
     return scope.runtime.wall_ms() - created_ms(scope.aggregate.id) >= SIGNUP_PERIOD_MS
 
 
-@operation(name="list_user_history")
+@operation()
 async def list_user_history(scope: OperatorScope, body: UserHistoryForm) -> UserHistory:
     """List a user's logins and changes to their login methods of the last 90 days."""
     user = await find_user(scope.runtime, body.user)

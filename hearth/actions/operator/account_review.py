@@ -97,7 +97,7 @@ async def remove_review_item(scope: HumanScope, body: ReviewRemoval) -> None:
     await _remove(scope, scope.caller.user_id, body.type, body.id)
 
 
-@operation(name="review_user")
+@operation()
 async def review_user(scope: OperatorScope, body: UserSelector) -> ReviewObject:
     """List the ways into an account, and what was recently created in its name."""
     user = await find_user(scope.runtime, body.user)
@@ -106,7 +106,7 @@ async def review_user(scope: OperatorScope, body: UserSelector) -> ReviewObject:
     return ReviewObject(items=await load_review(scope.runtime, user.id, session_id=None))
 
 
-@operation(name="remove_user_item")
+@operation()
 async def remove_user_item(scope: OperatorScope, body: UserItemSelector) -> None:
     """Remove an item of a user's review."""
     user = await find_user(scope.runtime, body.user)
@@ -254,7 +254,6 @@ async def _find_promotions(runtime: Runtime, user_id: int, guild_id: int) -> lis
 # Removal
 
 
-# On a crash: the callee makes the whole change.
 async def _remove(scope: Scope, user_id: int, type: ItemType, id: str) -> bool:
     """Remove an item, and return whether it was on the list."""
     runtime = scope.runtime
@@ -295,7 +294,7 @@ async def _remove(scope: Scope, user_id: int, type: ItemType, id: str) -> bool:
     return True
 
 
-@operation(name="remove_grant", commits=True)
+@operation(lock="call")
 async def remove_grant(scope: SystemUserScope, body: GrantRemoval) -> None:
     """Remove a way into an account, under its user's lock."""
     runtime, user_id = scope.runtime, scope.aggregate.id
@@ -322,7 +321,7 @@ async def remove_grant(scope: SystemUserScope, body: GrantRemoval) -> None:
     runtime.email.wakeup.set()
 
 
-@operation(name="revoke_planted_webhook")
+@operation()
 async def revoke_planted_webhook(scope: SystemUserScope, webhook: int) -> None:
     """Delete a webhook that a user has created, unless somebody else has taken it over."""
     for row in await scope.runtime.metadata.list_webhooks_by_user(scope.aggregate.id):
@@ -330,7 +329,7 @@ async def revoke_planted_webhook(scope: SystemUserScope, webhook: int) -> None:
             await revoke_webhook(scope.runtime, row)
 
 
-@operation(name="revoke_planted_invite")
+@operation()
 async def revoke_planted_invite(scope: SystemUserScope, invite: str) -> None:
     """Delete an invite that a user has created."""
     if (row := await scope.runtime.metadata.invite(invite)) is not None:

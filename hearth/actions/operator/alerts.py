@@ -97,14 +97,14 @@ async def _send(runtime: Runtime, form: AlertForm) -> None:
         await dispatch(runtime, put_alert, SYSTEM, {}, form)
 
 
-@operation(name="put_alert")
+@operation()
 async def put_alert(scope: SystemScope, body: AlertForm) -> None:
     """Raise, change or clear an alert."""
     scope.runtime.alerts.report(body.key, body.problem, body.node, scope.runtime.clock.now())
     await flush_alerts(scope.runtime)
 
 
-@operation(name="show_alerts")
+@operation()
 async def show_alerts(scope: SystemScope) -> None:
     """Send the alerts to the sessions of an operator who has just connected."""
     runtime, user_id = scope.runtime, int(scope.params["user_id"])
@@ -114,14 +114,14 @@ async def show_alerts(scope: SystemScope) -> None:
             publish_alerts(runtime, user_id, runtime.alerts.active())
 
 
-@operation(name="list_alerts")
+@operation()
 async def list_alerts(scope: OperatorScope) -> AlertList:
     """List the alerts, newest first."""
     await flush_alerts(scope.runtime)
     return AlertList([alert_object(alert) for alert in scope.runtime.alerts.active()])
 
 
-@operation(name="delete_alert")
+@operation()
 async def delete_alert(scope: OperatorScope, body: AlertSelector) -> AlertDeleteResult:
     """Clear an alert. If its problem lasts, the alert returns."""
     await flush_alerts(scope.runtime)

@@ -31,15 +31,14 @@ class AppealList(Struct):
     appeals: list[AppealObject]
 
 
-@operation(name="list_appeals_as_operator")
+@operation()
 async def list_appeals_as_operator(scope: OperatorScope, body: AppealListForm) -> AppealList:
     """List the open or decided appeals of a guild, or of all guilds."""
     guild_id = None if body.guild is None else await find_guild_id(scope.runtime, body.guild)
     return AppealList(await load_appeals(scope.runtime, guild_id, body))
 
 
-# On a crash: the callee makes the whole change.
-@operation(name="decide_appeal_as_operator")
+@operation()
 async def decide_appeal_as_operator(scope: OperatorScope, body: AdminAppealForm) -> AppealObject:
     """Accept or deny an appeal on behalf of the guild's moderators."""
     appeal = await scope.runtime.metadata.get_appeal(body.appeal)

@@ -43,7 +43,7 @@ class BackupSendForm(Struct):
     take_over: bool = False
 
 
-@operation(name="send_backup")
+@operation()
 async def send_backup(scope: OperatorScope, body: BackupSendForm) -> BackupReport:
     """Log and make the scheduled backup now. Without a destination, it is a local one."""
     schedule, local = scope.runtime.backups.schedule, scope.runtime.backups.local
@@ -61,7 +61,7 @@ async def send_backup(scope: OperatorScope, body: BackupSendForm) -> BackupRepor
     return await schedule.run(test=body.test, take_over=body.take_over)
 
 
-@operation(name="create_backup")
+@operation()
 async def create_backup(scope: OperatorScope, body: BackupCreateForm) -> CreatedBackup:
     """Back up all data while the server runs, after recording it in the operator log."""
     runtime = scope.runtime

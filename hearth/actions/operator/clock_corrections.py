@@ -90,7 +90,7 @@ async def _dispatch_if_present(
             raise
 
 
-@operation(name="move_poll_end", commits=True)
+@operation(lock="call")
 async def move_poll_end(scope: ChannelScope, message_id: int, body: OpenPoll) -> None:
     """Move the end of a poll that is still open."""
     if scope.caller.kind != "system":
@@ -112,7 +112,7 @@ async def move_poll_end(scope: ChannelScope, message_id: int, body: OpenPoll) ->
     await post_change(scope, entry, MessageUpdate(message, get_referenced_message(scope, message)))
 
 
-@operation(name="move_guild_deadlines", commits=True)
+@operation(lock="call")
 async def move_guild_deadlines(scope: GuildScope) -> None:
     """Move a guild's timeouts, pauses, raid alarm, invites and thread activity."""
     if scope.caller.kind != "system":

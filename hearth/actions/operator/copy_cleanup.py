@@ -41,7 +41,7 @@ async def clean_old_copies(runtime: Runtime) -> None:
     await metadata.consume(CURSOR, MAX_ID, (), ())
 
 
-@operation(name="announce_role_invites")
+@operation()
 async def announce_role_invites(scope: GuildScope) -> None:
     """Ask the owner to replace the invites that give roles, because their codes may be known."""
     if scope.caller.kind != "system":

@@ -26,14 +26,13 @@ class GuildRestoreForm(Struct):
     owner: str | None = None
 
 
-@operation(name="list_deleted_guilds")
+@operation()
 async def list_deleted_guilds(scope: OperatorScope) -> FormerGuildsObject:
     """List the deleted guilds that can still be restored."""
     return await describe_former_guilds(scope.runtime, await _list_deletions(scope.runtime))
 
 
-# On a crash: the callee makes the whole change.
-@operation(name="restore_guild_as_operator")
+@operation()
 async def restore_guild_as_operator(scope: OperatorScope, body: GuildRestoreForm) -> AffectedId:
     """Restore a deleted guild with everything in it."""
     runtime = scope.runtime
@@ -48,8 +47,7 @@ async def restore_guild_as_operator(scope: OperatorScope, body: GuildRestoreForm
     return AffectedId(str(guild.id))
 
 
-# On a crash: the callee makes the whole change.
-@operation(name="erase_guild_as_operator")
+@operation()
 async def erase_guild_as_operator(scope: OperatorScope, body: GuildSelector) -> AffectedId:
     """Permanently erase a deleted guild, ahead of its expiry."""
     guild = await _find_deleted_guild(scope.runtime, body.guild)

@@ -14,7 +14,7 @@ ALERT_KEY = "direct-reports"
 PAGE_SIZE = 200
 
 
-@operation(name="announce_direct_reports")
+@operation()
 async def announce_direct_reports(scope: SystemScope) -> None:
     """Alert the operators that a report about a direct message is waiting."""
     await update_report_alert(scope.runtime)
@@ -24,7 +24,7 @@ async def decide_dm_report(runtime: Runtime, report: Report, decision: ReportDec
     """Close a report and all others about the same message, and notify their reporters."""
     decided = await apply_report_decision(runtime, report, decision, None)
     reporter_ids = filter(None, (report.reporter_id for report in decided))
-    await runtime.write_and_notify(decided, [*map(CasesUpdate, reporter_ids)])
+    await runtime.write(decided, events=[*map(CasesUpdate, reporter_ids)])
     await update_report_alert(runtime)
 
 

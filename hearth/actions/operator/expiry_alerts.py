@@ -32,13 +32,13 @@ async def update_expiry_alerts(runtime: Runtime) -> None:
     await _update_undo_period_alert(runtime)
 
 
-@operation(name="wake_expiry_alerts")
+@operation()
 async def wake_expiry_alerts(scope: SystemScope) -> None:
     """Have the coordinator update the alerts now, instead of at its next poll."""
     scope.runtime.messages.expiry_changed.set()
 
 
-@operation(name="confirm_clock")
+@operation()
 async def confirm_clock(scope: OperatorScope) -> None:
     """Accept the system time, so that everything that has expired by then is deleted."""
     await log_operator_action(scope, "confirm_clock")

@@ -68,7 +68,7 @@ async def get_harvest(scope: HumanScope) -> HarvestObject | None:
 
 # On a crash: a job repeats the step.
 @operation(
-    "POST", "/users/@me/harvest", commits=True, extension=True, retry=refetch(Harvest, get_harvest)
+    "POST", "/users/@me/harvest", lock="call", extension=True, retry=refetch(Harvest, get_harvest)
 )
 async def create_harvest(scope: HumanScope) -> HarvestObject:
     """Start an export of the caller's data. Limited to one a day, unless the last one failed."""
@@ -82,7 +82,7 @@ async def create_harvest(scope: HumanScope) -> HarvestObject:
         if remaining_ms > 0 or last.status == QUEUED:
             raise rate_limited(max(round(remaining_ms / 1000, 3), 1.0))
     harvest = Harvest(user_id=user_id, id=runtime.make_id(), created_at_ms=now)
-    await runtime.commit(scope.aggregate, [], [], [], [harvest])
+    await runtime.commit(scope.aggregate, store_only=[harvest])
     if last is not None:
         await remove_export(runtime, last.id)
     runtime.jobs.start(user_id, _run_export(runtime, harvest), name="export")
@@ -102,7 +102,7 @@ async def download_harvest(scope: HumanScope, harvest_id: int) -> FileDownload:
 # Operator actions
 
 
-@operation(name="export_user")
+@operation()
 async def export_user(scope: OperatorScope, body: UserSelector) -> CreatedExport:
     """Write all data of a user or bot to a file. The operator log records it first."""
     from hearth.actions.operator.export_contents import write_export

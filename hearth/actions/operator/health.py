@@ -21,7 +21,7 @@ class HealthReport(Struct, frozen=True):
     backup_place: str | None
 
 
-@operation(name="report_health")
+@operation()
 async def report_health(scope: OperatorScope) -> HealthReport:
     """Return the facts that only the running server knows."""
     runtime = scope.runtime

@@ -98,7 +98,7 @@ async def _select(scope: OperatorScope, body: RestrictionFilter) -> list[NamedRe
     ]
 
 
-@operation(name="list_kept_restrictions")
+@operation()
 async def list_kept_restrictions(scope: OperatorScope, body: RestrictionQuery) -> RestrictionList:
     """List the restrictions that restores have kept, in the order in which they can be lifted."""
     selected = await _select(scope, body)
@@ -122,7 +122,7 @@ def _list_changes(row: KeptRestriction) -> list[str]:
     return []
 
 
-@operation(name="decide_kept_restrictions")
+@operation()
 async def decide_kept_restrictions(
     scope: OperatorScope, body: RestrictionDecision
 ) -> DecisionResult:
@@ -173,7 +173,7 @@ async def _lift_setting(scope: OperatorScope, row: KeptRestriction) -> bool:
     return True
 
 
-@operation(name="store_kept_restrictions")
+@operation()
 async def store_kept_restrictions(scope: SystemScope, body: StoredRestrictions) -> None:
     """Store the list once, after the migrations of an earlier version's backup."""
     if (entries := await unfinished_entries(scope)) is not None:

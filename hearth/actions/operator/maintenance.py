@@ -162,7 +162,7 @@ def summarize_recovery(body: RecoveryForm) -> str:
     return _STEP_SUMMARIES[body.step].format(body.backup) + at
 
 
-@operation(name="show_server")
+@operation()
 async def show_server(scope: OperatorScope) -> ServerOverview:
     """Return the state of the running server."""
     runtime = scope.runtime
@@ -178,7 +178,7 @@ async def show_server(scope: OperatorScope) -> ServerOverview:
     )
 
 
-@operation(name="show_figures")
+@operation()
 async def show_figures(scope: OperatorScope, body: StatisticsForm) -> StatisticsSeries:
     """Return the current statistics, and their history for an hour, a day or a month."""
     step_s = STEP_SECONDS[body.span]
@@ -189,13 +189,13 @@ async def show_figures(scope: OperatorScope, body: StatisticsForm) -> Statistics
     )
 
 
-@operation(name="create_backup_key")
+@operation()
 async def create_backup_key(scope: OperatorScope) -> BackupKey:
     """Return a new key pair. Backups use it once its public key is in the settings."""
     return BackupKey(*await _require_maintenance(scope.runtime).generate_backup_key())
 
 
-@operation(name="compact_storage")
+@operation()
 async def compact_storage(scope: OperatorScope, body: CompactionForm) -> CompactionResult:
     """Rewrite the data files without the remains of deleted data."""
     _require_compactor(scope.runtime)
@@ -216,7 +216,7 @@ async def _compact_everywhere(runtime: Runtime, form: CompactionForm) -> Compact
     )
 
 
-@operation(name="compact_leader", any_leader=True)
+@operation(runs_on="any_leader")
 async def compact_leader(scope: SystemScope, body: CompactionForm) -> CompactionResult:
     """Compact the data files of this leader."""
     if body.delete_orphans:
@@ -227,7 +227,7 @@ async def compact_leader(scope: SystemScope, body: CompactionForm) -> Compaction
 
 
 # On a crash: the caller repeats what is missing.
-@operation(name="start_task")
+@operation()
 async def start_task(scope: OperatorScope, body: TaskForm) -> MaintenanceTask:
     """Start a background task unless it is running. `show_server` reports the result."""
     runtime = scope.runtime
@@ -246,7 +246,7 @@ async def start_task(scope: OperatorScope, body: TaskForm) -> MaintenanceTask:
 
 
 # On a crash: the caller repeats what is missing.
-@operation(name="start_recovery")
+@operation()
 async def start_recovery(scope: OperatorScope, body: RecoveryForm) -> MaintenanceTask:
     """Start a step of a restore or a rollback in the background. `show_server` has its result."""
     runtime, tasks = scope.runtime, scope.runtime.operator.tasks
@@ -356,14 +356,13 @@ async def _back_up(runtime: Runtime, name: str) -> list[TaskFinding]:
     ]
 
 
-# On a crash: the step only reads.
 async def _list_rooms(runtime: Runtime) -> list[RoomSummary]:
     """Return the fullest voice channels."""
     parts = await dispatch_to_available(runtime, list_leader_rooms, SYSTEM, {})
     return _fullest([room for part in parts for room in part])
 
 
-@operation(name="list_leader_rooms", any_leader=True)
+@operation(runs_on="any_leader")
 async def list_leader_rooms(scope: SystemScope) -> list[RoomSummary]:
     """Return the fullest voice channels of this leader's guilds and DMs."""
     rooms: list[RoomSummary] = []

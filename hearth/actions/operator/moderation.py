@@ -204,7 +204,6 @@ class AdminMessageDetails(Struct):
     message: MessageObject
 
 
-# On a crash: the callee makes the whole change.
 async def _call_as_operator(
     scope: OperatorScope,
     handler: Handler[T],
@@ -225,7 +224,7 @@ async def _resolve_member(runtime: Runtime, body: MemberSelector) -> dict[str, i
 # Sessions and tokens
 
 
-@operation(name="end_sessions")
+@operation()
 async def end_sessions(scope: OperatorScope, body: EndSessionsForm) -> EndedSessionCount:
     """End one or all sessions of a user or bot. Their tokens stop working."""
     user = await find_user(scope.runtime, body.user)
@@ -233,7 +232,7 @@ async def end_sessions(scope: OperatorScope, body: EndSessionsForm) -> EndedSess
     return EndedSessionCount(await _end_sessions(scope, user.id, body.session))
 
 
-@operation(name="reset_bot_token")
+@operation()
 async def reset_bot_token(scope: OperatorScope, body: UserSelector) -> CreatedToken:
     """Replace all tokens of a bot by a new one."""
     user = await find_user(scope.runtime, body.user)
@@ -243,14 +242,13 @@ async def reset_bot_token(scope: OperatorScope, body: UserSelector) -> CreatedTo
     return CreatedToken((await rotate_bot_token(scope.runtime, user.id)).token)
 
 
-# On a crash: the callee makes the whole change.
 async def _end_sessions(scope: OperatorScope, user_id: int, session: str | None) -> int:
     form = SessionSelector(session)
     result = await dispatch(scope.runtime, end_sessions_of, SYSTEM, {"user_id": user_id}, form)
     return result.ended
 
 
-@operation(name="end_sessions_of", commits=True)
+@operation(lock="call")
 async def end_sessions_of(scope: SystemUserScope, body: SessionSelector) -> EndedSessionCount:
     """End a user's sessions and close their connections.
 
@@ -273,7 +271,7 @@ async def end_sessions_of(scope: SystemUserScope, body: SessionSelector) -> Ende
 # Guilds
 
 
-@operation(name="list_members_as_operator")
+@operation()
 async def list_members_as_operator(scope: OperatorScope, body: MemberPageForm) -> AdminMemberList:
     """List a guild's members by ID, or search them by name."""
     guild_id = await find_guild_id(scope.runtime, body.guild)
@@ -289,7 +287,7 @@ async def list_members_as_operator(scope: OperatorScope, body: MemberPageForm) -
     )
 
 
-@operation(name="delete_guild_as_operator")
+@operation()
 async def delete_guild_as_operator(scope: OperatorScope, body: GuildSelector) -> AffectedId:
     """Delete a guild and everything in it. Only an operator can restore it."""
     guild_id = await find_guild_id(scope.runtime, body.guild)
@@ -298,8 +296,7 @@ async def delete_guild_as_operator(scope: OperatorScope, body: GuildSelector) ->
     return AffectedId(str(guild_id))
 
 
-# On a crash: the callee makes the whole change.
-@operation(name="erase_deleted_as_operator")
+@operation()
 async def erase_deleted_as_operator(scope: OperatorScope, body: GuildSelector) -> AffectedId:
     """Erase a guild's deleted channels, roles and messages before their retention ends."""
     guild_id = await find_guild_id(scope.runtime, body.guild)
@@ -308,7 +305,7 @@ async def erase_deleted_as_operator(scope: OperatorScope, body: GuildSelector) -
     return AffectedId(str(guild_id))
 
 
-@operation(name="transfer_guild")
+@operation()
 async def transfer_guild(scope: OperatorScope, body: MemberSelector) -> AffectedId:
     """Make a member the owner of a guild. Bots cannot own guilds."""
     params = await _resolve_member(scope.runtime, body)
@@ -321,7 +318,7 @@ async def transfer_guild(scope: OperatorScope, body: MemberSelector) -> Affected
 # Invites
 
 
-@operation(name="list_invites_as_operator")
+@operation()
 async def list_invites_as_operator(scope: OperatorScope, body: GuildSelector) -> AdminInviteList:
     """List a guild's invites and their uses."""
     guild_id = await find_guild_id(scope.runtime, body.guild)
@@ -330,7 +327,7 @@ async def list_invites_as_operator(scope: OperatorScope, body: GuildSelector) ->
     )
 
 
-@operation(name="create_invite")
+@operation()
 async def create_invite(scope: OperatorScope, body: AdminInviteForm) -> AffectedId:
     """Create an invite to a channel. Return its code."""
     await log_operator_action(scope, "create_invite", body.channel)
@@ -341,7 +338,7 @@ async def create_invite(scope: OperatorScope, body: AdminInviteForm) -> Affected
     return AffectedId(invite.code)
 
 
-@operation(name="delete_invite")
+@operation()
 async def delete_invite(scope: OperatorScope, body: InviteSelector) -> AffectedId:
     """Revoke an invite."""
     invite = await scope.runtime.metadata.invite(body.code)
@@ -353,20 +350,20 @@ async def delete_invite(scope: OperatorScope, body: InviteSelector) -> AffectedI
 # Roles
 
 
-@operation(name="list_roles_as_operator")
+@operation()
 async def list_roles_as_operator(scope: OperatorScope, body: GuildSelector) -> AdminRoleList:
     """List a guild's roles."""
     guild_id = await find_guild_id(scope.runtime, body.guild)
     return AdminRoleList(await _call_as_operator(scope, list_guild_roles, {"guild_id": guild_id}))
 
 
-@operation(name="grant_role")
+@operation()
 async def grant_role(scope: OperatorScope, body: MemberRoleForm) -> AffectedId:
     """Give a member a role."""
     return await _change_role(scope, body, "grant_role", add_guild_member_role)
 
 
-@operation(name="revoke_role")
+@operation()
 async def revoke_role(scope: OperatorScope, body: MemberRoleForm) -> AffectedId:
     """Remove a role from a member."""
     return await _change_role(scope, body, "revoke_role", delete_guild_member_role)
@@ -400,14 +397,14 @@ def _resolve_name(
 # Emojis and stickers
 
 
-@operation(name="list_emojis_as_operator")
+@operation()
 async def list_emojis_as_operator(scope: OperatorScope, body: GuildSelector) -> AdminEmojiList:
     """List a guild's emojis and their creators."""
     guild_id = await find_guild_id(scope.runtime, body.guild)
     return AdminEmojiList(await _call_as_operator(scope, list_guild_emojis, {"guild_id": guild_id}))
 
 
-@operation(name="delete_emoji")
+@operation()
 async def delete_emoji(scope: OperatorScope, body: EmojiSelector) -> AffectedId:
     """Delete an emoji and its image. Messages keep its name."""
     guild_id = await find_guild_id(scope.runtime, body.guild)
@@ -419,7 +416,7 @@ async def delete_emoji(scope: OperatorScope, body: EmojiSelector) -> AffectedId:
     return AffectedId(str(emoji_id))
 
 
-@operation(name="list_stickers_as_operator")
+@operation()
 async def list_stickers_as_operator(scope: OperatorScope, body: GuildSelector) -> AdminStickerList:
     """List a guild's stickers and their creators."""
     guild_id = await find_guild_id(scope.runtime, body.guild)
@@ -428,7 +425,7 @@ async def list_stickers_as_operator(scope: OperatorScope, body: GuildSelector) -
     )
 
 
-@operation(name="delete_sticker")
+@operation()
 async def delete_sticker(scope: OperatorScope, body: StickerSelector) -> AffectedId:
     """Delete a sticker and its image. Messages keep its name."""
     guild_id = await find_guild_id(scope.runtime, body.guild)
@@ -445,7 +442,7 @@ async def delete_sticker(scope: OperatorScope, body: StickerSelector) -> Affecte
 # Bans
 
 
-@operation(name="list_bans_as_operator")
+@operation()
 async def list_bans_as_operator(scope: OperatorScope, body: GuildPageForm) -> AdminBanList:
     """List a guild's bans, by user ID."""
     guild_id = await find_guild_id(scope.runtime, body.guild)
@@ -455,7 +452,7 @@ async def list_bans_as_operator(scope: OperatorScope, body: GuildPageForm) -> Ad
     )
 
 
-@operation(name="add_ban")
+@operation()
 async def add_ban(scope: OperatorScope, body: AdminBanForm) -> AffectedId:
     """Ban a user from a guild. The user need not be a member."""
     params = await _resolve_member(scope.runtime, body)
@@ -465,7 +462,7 @@ async def add_ban(scope: OperatorScope, body: AdminBanForm) -> AffectedId:
     return AffectedId(str(params["user_id"]))
 
 
-@operation(name="remove_ban")
+@operation()
 async def remove_ban(scope: OperatorScope, body: MemberSelector) -> AffectedId:
     """Lift a ban."""
     params = await _resolve_member(scope.runtime, body)
@@ -477,7 +474,7 @@ async def remove_ban(scope: OperatorScope, body: MemberSelector) -> AffectedId:
 # Messages
 
 
-@operation(name="show_message")
+@operation()
 async def show_message(scope: OperatorScope, body: MessageSelector) -> AdminMessageDetails:
     """Read one message, after recording it in the operator log."""
     private = await _is_dm(scope.runtime, body.channel)
@@ -488,8 +485,7 @@ async def show_message(scope: OperatorScope, body: MessageSelector) -> AdminMess
     return AdminMessageDetails(private, await _call_as_operator(scope, get_message, params))
 
 
-# On a crash: the callee makes the whole change.
-@operation(name="delete_message_as_operator")
+@operation()
 async def delete_message_as_operator(scope: OperatorScope, body: MessageSelector) -> AffectedId:
     """Delete a message in any channel, even a corrupt one."""
     await _is_dm(scope.runtime, body.channel)
@@ -504,7 +500,7 @@ async def delete_message_as_operator(scope: OperatorScope, body: MessageSelector
     return AffectedId(str(body.message))
 
 
-@operation(name="delete_damaged_message")
+@operation()
 async def delete_damaged_message(scope: ChannelScope) -> None:
     """Delete a message that cannot be read; its author is unknown, so no member may do this."""
     if scope.caller.kind != "system":

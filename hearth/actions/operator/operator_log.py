@@ -111,7 +111,7 @@ async def log_operator_action(
     return entry.id
 
 
-@operation(name="read_messages")
+@operation()
 async def read_messages(scope: OperatorScope, body: ReadMessagesForm) -> AdminMessageList:
     """Read the messages of any channel, after recording it in the operator log."""
     runtime, channel_id = scope.runtime, body.channel
@@ -140,7 +140,7 @@ async def read_messages(scope: OperatorScope, body: ReadMessagesForm) -> AdminMe
     )
 
 
-@operation(name="read_operator_log")
+@operation()
 async def read_operator_log(scope: OperatorScope, body: OperatorLogForm) -> OperatorLogPage:
     """List what operators have done, newest first."""
     runtime, text = scope.runtime, body.query.strip()

@@ -45,7 +45,7 @@ class SetOperatorForm(Struct):
     keep_one: bool = False
 
 
-@operation(name="list_operators")
+@operation()
 async def list_operators(scope: OperatorScope) -> OperatorList:
     """List the users who can open the console and receive alerts."""
     return OperatorList(
@@ -61,13 +61,13 @@ async def list_operators(scope: OperatorScope) -> OperatorList:
     )
 
 
-@operation(name="add_operator")
+@operation()
 async def add_operator(scope: OperatorScope, body: UserSelector) -> None:
     """Give a user access to the console and to alerts."""
     await _request_change(scope, body, SetOperatorForm(operator=True))
 
 
-@operation(name="remove_operator")
+@operation()
 async def remove_operator(scope: OperatorScope, body: UserSelector) -> None:
     """Revoke a user's access to the console and to alerts."""
     await _request_change(
@@ -88,13 +88,13 @@ async def _request_change(scope: OperatorScope, body: UserSelector, form: SetOpe
         await resend_alerts(scope.runtime, user.id)
 
 
-@operation(name="resend_operator_alerts")
+@operation()
 async def resend_operator_alerts(scope: SystemScope, user_id: int) -> None:
     """Finish an interrupted change of operators."""
     await resend_alerts(scope.runtime, user_id)
 
 
-@operation(name="set_operator", commits=True)
+@operation(lock="call")
 async def set_operator(scope: SystemUserScope, body: SetOperatorForm) -> None:
     """Add or remove an operator, under the lock of the user's aggregate."""
     runtime, user_id = scope.runtime, int(scope.params["user_id"])
@@ -106,4 +106,6 @@ async def set_operator(scope: SystemUserScope, body: SetOperatorForm) -> None:
     rows = [*conditions, replace(account, operator=body.operator)]
     me = await render_own_user(runtime, user_id)
     updated = replace(me, operator=body.operator and runtime.settings.console)
-    await runtime.commit(scope.aggregate, [], revoked, [UserUpdate(user_id, updated)], rows)
+    await runtime.commit(
+        scope.aggregate, delete=revoked, events=[UserUpdate(user_id, updated)], store_only=rows
+    )

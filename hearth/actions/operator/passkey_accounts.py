@@ -21,7 +21,7 @@ class DomainSelector(Struct):
     domain: str | None = None
 
 
-@operation(name="count_passkey_accounts")
+@operation()
 async def count_passkey_accounts(scope: OperatorScope, body: DomainSelector) -> PasskeyAccounts:
     """Count the accounts that have only passkeys, of which none would work on a domain."""
     return await scope.runtime.metadata.count_passkey_accounts(body.domain)

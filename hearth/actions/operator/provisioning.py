@@ -228,13 +228,13 @@ async def find_guild_id(runtime: Runtime, text: str) -> int:
     return ids[0]
 
 
-@operation(name="find_guild")
+@operation()
 async def find_guild(scope: OperatorScope, body: GuildSelector) -> ResolvedId:
     """Find the guild with a name or ID."""
     return ResolvedId(str(await find_guild_id(scope.runtime, body.guild)))
 
 
-@operation(name="create_user")
+@operation()
 async def create_user(scope: OperatorScope, body: AdminUserForm) -> CreatedUser:
     """Create a user's account. Return its first token."""
     user = await provision_user(scope.runtime, body.username, body.password)
@@ -260,7 +260,7 @@ async def provision_user(runtime: Runtime, username: str, password: str | None) 
     return user
 
 
-@operation(name="create_claim_link")
+@operation()
 async def create_claim_link(scope: OperatorScope) -> CreatedLink:
     """Create a link to create an owner's account. Older links stop working."""
     return CreatedLink(
@@ -268,7 +268,7 @@ async def create_claim_link(scope: OperatorScope) -> CreatedLink:
     )
 
 
-@operation(name="create_reset_link")
+@operation()
 async def create_reset_link(scope: OperatorScope, body: UserSelector) -> CreatedLink:
     """Create a link to set a new password. Older links stop working."""
     user = await find_user(scope.runtime, body.user)
@@ -277,7 +277,7 @@ async def create_reset_link(scope: OperatorScope, body: UserSelector) -> Created
     await log_operator_action(scope, "create_reset_link", user.id)
     await notify_password_reset(scope, user)
     event = await build_security_event(scope, "operator_action", "reset_link", user_id=user.id)
-    await scope.runtime.write_and_notify([event.row], [event])
+    await scope.runtime.write([event.row], events=[event])
     return CreatedLink(
         await create_one_time_link(
             scope.runtime, "reset", user.id, creator_id=get_operator_id(scope)
@@ -285,7 +285,7 @@ async def create_reset_link(scope: OperatorScope, body: UserSelector) -> Created
     )
 
 
-@operation(name="create_token")
+@operation()
 async def create_token(scope: OperatorScope, body: UserSelector) -> CreatedToken:
     """Create another token for a user or bot."""
     user = await find_user(scope.runtime, body.user)
@@ -293,7 +293,7 @@ async def create_token(scope: OperatorScope, body: UserSelector) -> CreatedToken
     return CreatedToken(await issue_token(scope.runtime, user, "operator", is_local=False))
 
 
-@operation(name="create_guild")
+@operation()
 async def create_guild(scope: OperatorScope, body: AdminGuildForm) -> CreatedGuild:
     """Create a guild with a text and a voice channel."""
     runtime = scope.runtime
@@ -314,7 +314,7 @@ async def create_guild(scope: OperatorScope, body: AdminGuildForm) -> CreatedGui
     )
 
 
-@operation(name="join_guild", commits=True)
+@operation(lock="call")
 async def join_guild(scope: OperatorGuildScope, body: UserSelector) -> None:
     """Add a user to a guild, unless they are a member already."""
     user = await find_user(scope.runtime, body.user)
@@ -326,7 +326,7 @@ async def join_guild(scope: OperatorGuildScope, body: UserSelector) -> None:
         await scope.commit(save=[member], store_only=entries, events=[GuildMemberAdd(member)])
 
 
-@operation(name="create_bot")
+@operation()
 async def create_bot(scope: OperatorScope, body: AdminBotForm) -> CreatedBot:
     """Create an application and its bot, with all privileged intents. Return the bot's token."""
     runtime = scope.runtime
@@ -341,7 +341,7 @@ async def create_bot(scope: OperatorScope, body: AdminBotForm) -> CreatedBot:
     )
 
 
-@operation(name="join_bot", commits=True)
+@operation(lock="call")
 async def join_bot(scope: OperatorGuildScope, body: BotJoinForm) -> None:
     """Add a bot to a guild, with a managed role that has `permissions`."""
     runtime = scope.runtime
@@ -379,7 +379,7 @@ async def join_bot(scope: OperatorGuildScope, body: BotJoinForm) -> None:
         )
 
 
-@operation(name="explain_permission")
+@operation()
 async def explain_permission(
     scope: OperatorScope, body: ExplainPermissionForm
 ) -> PermissionExplanation:
@@ -435,7 +435,7 @@ async def _find_channel(runtime: Runtime, user: User, text: str) -> tuple[Snapsh
     return matches[0]
 
 
-@operation(name="check_storage")
+@operation()
 async def check_storage(scope: OperatorScope) -> StorageCheckResult:
     """Verify all stored data."""
     return StorageCheckResult(await check_stores(scope.runtime))

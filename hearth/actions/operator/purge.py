@@ -96,26 +96,26 @@ async def _find_erased(runtime: Runtime, namespace: int, user_ids: list[int]) ->
     return [marks[mark] for mark, state in states.items() if state == ERASED]
 
 
-@operation(name="delete_messages_of")
+@operation()
 async def delete_messages_of(scope: ChannelScope, body: PurgeForm) -> None:
     """Delete the messages of users in a DM, a page at a time."""
     await _delete_messages(scope, scope.channel.id, body)
 
 
-@operation(name="delete_guild_messages_of")
+@operation()
 async def delete_guild_messages_of(scope: GuildScope, body: PurgeForm) -> None:
     """Delete the messages of users in a channel or thread of a guild, also in a deleted one."""
     await _delete_messages(scope, int(scope.params["place_id"]), body)
 
 
-@operation(name="delete_hidden_messages")
+@operation()
 async def delete_hidden_messages(scope: GuildLeaderScope, body: PurgeForm) -> None:
     """Delete messages in a deleted guild, so that they don't come back with it."""
     channel_id = int(scope.params["place_id"])
     await delete_orphans(scope.runtime, scope.aggregate.id, channel_id, body.message_ids)
 
 
-@operation(name="delete_orphaned_messages", any_leader=True)
+@operation(runs_on="any_leader")
 async def delete_orphaned_messages(scope: SystemScope, body: PurgeForm) -> bool:
     """Delete messages in a channel that SQL lacks. Return whether this process leads it."""
     runtime, channel_id = scope.runtime, int(scope.params["place_id"])

@@ -24,7 +24,7 @@ class PushReport(Struct, gc=False, kw_only=True):
     devices: list[DeviceReport]
 
 
-@operation(name="report_push")
+@operation()
 async def report_push(scope: OperatorScope, body: UserSelector) -> PushReport:
     """Send a test notification to each device of a user, and return the results."""
     runtime = scope.runtime

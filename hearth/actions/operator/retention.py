@@ -18,13 +18,13 @@ from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import OperatorScope
 
 
-@operation(name="get_server_retention")
+@operation()
 async def get_server_retention(scope: OperatorScope) -> RetentionObject:
     """Return the server's rule, if it has one."""
     return render_rules(scope.runtime, await scope.runtime.metadata.retention_rules([SERVER]))
 
 
-@operation(name="preview_server_retention")
+@operation()
 async def preview_server_retention(
     scope: OperatorScope, body: ServerRetentionForm
 ) -> RetentionPreview:
@@ -32,7 +32,7 @@ async def preview_server_retention(
     return await preview_rule(scope.runtime, await load_rule(scope.runtime), body)
 
 
-@operation(name="set_server_retention")
+@operation()
 async def set_server_retention(scope: OperatorScope, body: ServerRetentionForm) -> RetentionObject:
     """Replace the server's rule, after recording it in the operator log."""
     runtime = scope.runtime

@@ -66,13 +66,13 @@ def _describe_change(name: str, value: Any) -> str:
     return f"{name} to {truncate_line(text, MAX_LOGGED_VALUE_LENGTH)}"
 
 
-@operation(name="show_server_settings")
+@operation()
 async def show_server_settings(scope: OperatorScope) -> SettingList:
     """Return the console settings, without their secrets."""
     return require_settings(scope).show()
 
 
-@operation(name="change_server_settings")
+@operation()
 async def change_server_settings(scope: OperatorScope, body: ServerSettingsForm) -> SettingList:
     """Change all named settings or none, after recording it in the operator log."""
     settings = require_settings(scope)

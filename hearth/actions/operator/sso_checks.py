@@ -112,7 +112,7 @@ class RemovedMembers(Struct):
     removed: int
 
 
-@operation(name="confirm_sso_removals")
+@operation()
 async def confirm_sso_removals(scope: OperatorScope, body: GuildSelector) -> RemovedMembers:
     """Kick the members whose groups no longer grant a guild, however many they are."""
     runtime = scope.runtime
@@ -411,7 +411,7 @@ def _isolate(user_id: int) -> Generator[None]:
         logger.warning("account not checked user=%d reason=%s", user_id, failure_reason(error))
 
 
-@operation(name="update_identity", commits=True)
+@operation(lock="call")
 async def update_identity(scope: SystemUserScope, user_id: int, body: IdentityChange) -> bool:
     """Store an identity, and lock or unlock its account. Return False if the change is outdated."""
     runtime = scope.runtime

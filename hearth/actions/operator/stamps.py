@@ -70,7 +70,7 @@ async def renew_at_stop(runtime: Runtime) -> None:
             await _try_each(runtime, StoreGuard.renew)
 
 
-@operation(name="confirm_data")
+@operation()
 async def confirm_data(scope: OperatorScope) -> None:
     """Accept this data as the current one, so that it may change external services again."""
     await log_operator_action(scope, "confirm_data")

@@ -215,7 +215,7 @@ class ServerStats(Struct):
     damage: CorruptionCounts
 
 
-@operation(name="list_users")
+@operation()
 async def list_users(scope: OperatorScope, body: PageForm) -> AdminUserList:
     """List users, by ID."""
     rows = await scope.runtime.metadata.accounts_after(body.after, body.limit, bots=False)
@@ -226,7 +226,7 @@ async def list_users(scope: OperatorScope, body: PageForm) -> AdminUserList:
     )  # fmt: skip
 
 
-@operation(name="list_bots")
+@operation()
 async def list_bots(scope: OperatorScope, body: PageForm) -> AdminBotList:
     """List bots and their owners, by ID."""
     runtime = scope.runtime
@@ -238,7 +238,7 @@ async def list_bots(scope: OperatorScope, body: PageForm) -> AdminBotList:
     return AdminBotList(bots)
 
 
-@operation(name="show_account")
+@operation()
 async def show_account(scope: OperatorScope, body: UserSelector) -> AccountDetails:
     """Show a user or bot with their guilds and number of sessions."""
     runtime = scope.runtime
@@ -272,7 +272,7 @@ async def show_account(scope: OperatorScope, body: UserSelector) -> AccountDetai
     )
 
 
-@operation(name="list_sessions")
+@operation()
 async def list_sessions(scope: OperatorScope, body: UserSelector) -> AdminSessionList:
     """List the sessions of a user or bot."""
     runtime = scope.runtime
@@ -297,14 +297,14 @@ async def list_sessions(scope: OperatorScope, body: UserSelector) -> AdminSessio
     )
 
 
-@operation(name="list_guilds")
+@operation()
 async def list_guilds(scope: OperatorScope, body: PageForm) -> AdminGuildList:
     """List guilds, by ID."""
     rows = await scope.runtime.metadata.guilds_after(body.after, body.limit)
     return AdminGuildList([summarize_guild(row) for row in rows])
 
 
-@operation(name="show_guild")
+@operation()
 async def show_guild(scope: OperatorScope, body: GuildSelector) -> GuildDetails:
     """Show a guild with its owner and channels."""
     runtime = scope.runtime
@@ -328,7 +328,7 @@ async def show_guild(scope: OperatorScope, body: GuildSelector) -> GuildDetails:
     )
 
 
-@operation(name="measure_guild")
+@operation()
 async def measure_guild(scope: OperatorScope, body: GuildSelector) -> GuildUsage:
     """Measure a guild's messages and files. This reads every message, without blocking."""
     runtime = scope.runtime
@@ -347,13 +347,13 @@ async def measure_guild(scope: OperatorScope, body: GuildSelector) -> GuildUsage
     return GuildUsage(str(row.id), row.name, count, size, row.files, row.file_bytes)
 
 
-@operation(name="show_metrics_token")
+@operation()
 async def show_metrics_token(scope: OperatorScope) -> dict[str, str]:
     """Return the token for `/metrics`."""
     return {"token": scope.runtime.settings.get_metrics_token()}
 
 
-@operation(name="show_stats")
+@operation()
 async def show_stats(scope: OperatorScope) -> ServerStats:
     """Return the statistics of the server."""
     runtime = scope.runtime

@@ -38,7 +38,7 @@ async def archive_idle(runtime: Runtime) -> None:
                 await runtime.load.wait_for_idle()
 
 
-@operation(name="archive_idle_threads", commits=True)
+@operation(lock="call")
 async def archive_idle_threads(scope: GuildScope) -> bool:
     """Archive some of a guild's idle threads; return whether there are more."""
     if scope.caller.kind != "system":

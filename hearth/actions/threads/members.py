@@ -34,7 +34,7 @@ DEFAULT_PAGE_SIZE = 100
 """Members in a page with `with_member`, unless the query has a limit."""
 
 
-@operation("GET", PATH, anywhere=True)
+@operation("GET", PATH, runs_on="any_worker")
 async def list_thread_members(
     scope: ChannelScope, query: ThreadMembersQuery
 ) -> list[ThreadMemberObject]:
@@ -45,7 +45,7 @@ async def list_thread_members(
     return [_render_member(scope, members[user_id], query) for user_id in user_ids]
 
 
-@operation("GET", f"{PATH}/{{user_id}}", anywhere=True)
+@operation("GET", f"{PATH}/{{user_id}}", runs_on="any_worker")
 async def get_thread_member(
     scope: ChannelScope, user_id: int, query: ThreadMemberQuery
 ) -> ThreadMemberObject:
@@ -65,13 +65,13 @@ def _render_member(
     return rendered
 
 
-@operation("PUT", f"{PATH}/@me", commits=True)
+@operation("PUT", f"{PATH}/@me", lock="call")
 async def join_thread(scope: ChannelScope) -> None:
     """Join a thread that is not archived."""
     await _add_member(scope, scope.caller.user_id)
 
 
-@operation("PUT", f"{PATH}/{{user_id}}", commits=True)
+@operation("PUT", f"{PATH}/{{user_id}}", lock="call")
 async def add_thread_member(scope: ChannelScope, user_id: int) -> None:
     """Add a member who sees the thread's channel. The caller must be able to write there."""
     thread = scope.thread.channel
@@ -101,13 +101,13 @@ async def _add_member(scope: ChannelScope, user_id: int) -> None:
     )
 
 
-@operation("DELETE", f"{PATH}/@me", commits=True)
+@operation("DELETE", f"{PATH}/@me", lock="call")
 async def leave_thread(scope: ChannelScope) -> None:
     """Leave a thread that is not archived."""
     await _remove_member(scope, scope.caller.user_id)
 
 
-@operation("DELETE", f"{PATH}/{{user_id}}", commits=True)
+@operation("DELETE", f"{PATH}/{{user_id}}", lock="call")
 async def delete_thread_member(scope: ChannelScope, user_id: int) -> None:
     """Remove a member, with MANAGE_THREADS or from a private thread that the caller started."""
     thread, caller_id = scope.thread.channel, scope.caller.user_id

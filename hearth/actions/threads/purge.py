@@ -70,7 +70,7 @@ async def purge_threads(runtime: Runtime, guild_id: int, user_ids: Sequence[int]
         await runtime.write([_with_title(thread.channel, DELETED_NAME) for thread in threads])
 
 
-@operation(name="sweep_thread", commits=True)
+@operation(lock="call")
 async def sweep_thread(scope: GuildScope, body: ThreadSweep) -> None:
     """Delete a thread whose owner's messages were deleted, or only its title if others wrote."""
     if scope.caller.kind != "system":

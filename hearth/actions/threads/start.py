@@ -112,7 +112,7 @@ def discard_if_interrupted(
     return scope.runtime.outbox.on_failure(scope.aggregate.id, step)
 
 
-@operation(name="discard_empty_thread", commits=True)
+@operation(lock="call")
 async def discard_empty_thread(scope: ChannelScope) -> None:
     """Delete a thread whose first message was lost in a crash."""
     await scope.runtime.log.load_heads([scope.channel.id])

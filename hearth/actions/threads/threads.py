@@ -87,7 +87,7 @@ async def _replay_thread(scope: MessageScope, id: str, body: object) -> ThreadOb
     "POST",
     "/channels/{channel_id}/threads",
     rate=CREATE_RATE,
-    commits=True,
+    lock="call",
     status=201,
     files=P.ATTACH_FILES,
     retry=Creation(ThreadCount, _replay_thread, "thread_id"),
@@ -121,7 +121,7 @@ async def create_thread(scope: MessageScope, body: ThreadOrPostBody) -> ThreadOb
     "/channels/{channel_id}/messages/{message_id}/threads",
     needs=P.CREATE_PUBLIC_THREADS | P.READ_MESSAGE_HISTORY,
     rate=CREATE_RATE,
-    commits=True,
+    lock="call",
     status=201,
     retry=Creation(ThreadCount, _replay_thread, "thread_id"),
 )
@@ -185,7 +185,7 @@ def _announcement_step(scope: ChannelScope, thread: Channel) -> Step:
     return Step("announce_thread", {"channel_id": thread.id}, draft)
 
 
-@operation(name="announce_thread")
+@operation()
 async def announce_thread(scope: ChannelScope, body: Message) -> None:
     """Show a new thread in its channel: on its source message, or as "started a thread"."""
     log, thread, parent_id = scope.runtime.log, scope.channel, body.channel_id

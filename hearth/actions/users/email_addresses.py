@@ -180,8 +180,7 @@ async def prepare_confirmation(scope: Scope, user: User, row: EmailAddress) -> Q
 # Operations
 
 
-# On a crash: the callee makes the whole change.
-@operation("POST", "/auth/verify", rate=Rate(10, per=60), any_leader=True, extension=True)
+@operation("POST", "/auth/verify", rate=Rate(10, per=60), runs_on="any_leader", extension=True)
 async def verify_email(scope: PublicScope, body: VerifyEmailForm) -> VerifiedEmailObject:
     """Confirm an email address with the link that was sent there.
 

@@ -93,7 +93,7 @@ async def _wake_leader(runtime: Runtime, user_id: int) -> None:
         await dispatch(runtime, wake_email_queue, SYSTEM, {"user_id": user_id})
 
 
-@operation(name="wake_email_queue")
+@operation()
 async def wake_email_queue(scope: SystemUserScope) -> None:
     """Tell the user's leader, which sends all their emails, that one is due."""
     scope.runtime.email.wakeup.set()

@@ -77,7 +77,7 @@ def sanitize_nonce(nonce: Any) -> str | None:
     return None
 
 
-@operation("GET", "/gateway", any_leader=True)
+@operation("GET", "/gateway", runs_on="any_leader")
 async def get_gateway(scope: PublicScope) -> GatewayObject:
     """Return the URL of the gateway."""
     return GatewayObject(url=str(scope.params["gateway_url"]))
@@ -105,9 +105,7 @@ async def get_bot_gateway(scope: BotScope) -> GatewayBotObject:
     )
 
 
-@operation(
-    name="start_session", rate=Rate(IDENTIFY_RATE.limit * MAX_CONCURRENCY, per=IDENTIFY_RATE.per)
-)
+@operation(rate=Rate(IDENTIFY_RATE.limit * MAX_CONCURRENCY, per=IDENTIFY_RATE.per))
 async def start_session(scope: BotScope) -> None:
     """Count an IDENTIFY of a bot's shard. Rejected ones do not count for the daily limit.
 
@@ -119,7 +117,7 @@ async def start_session(scope: BotScope) -> None:
     await scope.runtime.applications.find(scope.caller.user_id)
 
 
-@operation(name="request_guild_members", op=8, rate=Rate(60, per=60))
+@operation(op=8, rate=Rate(60, per=60))
 async def request_guild_members(
     scope: GuildScope, body: RequestGuildMembers
 ) -> MemberRequestResult:
@@ -164,7 +162,7 @@ class SoundboardSounds(Struct, kw_only=True):
     soundboard_sounds: list[SoundObject]
 
 
-@operation(name="request_soundboard_sounds", op=31, rate=Rate(120, per=60))
+@operation(op=31, rate=Rate(120, per=60))
 async def request_soundboard_sounds(
     scope: GuildScope, body: RequestSoundboardSounds
 ) -> SoundboardSounds:
@@ -195,13 +193,13 @@ class ChannelInfo(Struct, kw_only=True):
     channels: list[ChannelInfoObject]
 
 
-@operation(name="request_channel_statuses", op=36, rate=Rate(60, per=60))
+@operation(op=36, rate=Rate(60, per=60))
 async def request_channel_statuses(scope: GuildScope, body: RequestChannelInfo) -> ChannelInfo:
     """Return the statuses of a guild's visible voice channels."""
     return _channel_info(scope, {"status"})
 
 
-@operation(name="request_channel_info", op=43, rate=Rate(60, per=60))
+@operation(op=43, rate=Rate(60, per=60))
 async def request_channel_info(scope: GuildScope, body: RequestChannelInfo) -> ChannelInfo:
     """Return statuses and start times of a guild's visible voice channels."""
     return _channel_info(scope, {*body.fields})
@@ -236,8 +234,7 @@ class LastMessages(Struct, kw_only=True):
     messages: list[MessageObject]
 
 
-# On a crash: the step only reads.
-@operation(name="request_last_messages", op=34, rate=Rate(30, per=60))
+@operation(op=34, rate=Rate(30, per=60))
 async def request_last_messages(scope: GuildScope, body: RequestLastMessages) -> LastMessages:
     """Return the newest message of each channel whose history the caller can read."""
     messages: list[MessageObject] = []

@@ -39,7 +39,7 @@ async def unsaved_visitors(runtime: Runtime) -> set[int]:
     return set(runtime.activity.visitors)
 
 
-@operation(name="save_last_seen", any_leader=True)
+@operation(runs_on="any_leader")
 async def save_last_seen(scope: SystemScope) -> None:
     """Store this leader's visitors now."""
     await flush_last_seen(scope.runtime)

@@ -11,7 +11,7 @@ POSITION_TTL_MS = 600_000
 
 
 # On a crash: an outbox entry repeats the step.
-@operation(name="resync_users", any_leader=True)
+@operation(runs_on="any_leader")
 async def resync_users(scope: SystemScope, body: AffectedUsers) -> None:
     """Make users' sessions identify again. Replaying their events could undo newer ones."""
     for user_id in body.user_ids:

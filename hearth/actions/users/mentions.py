@@ -76,11 +76,7 @@ async def list_recent_mentions(
 
 
 @operation(
-    "DELETE",
-    "/users/@me/mentions/{message_id}",
-    rate=Rate(20, per=10),
-    commits=True,
-    extension=True,
+    "DELETE", "/users/@me/mentions/{message_id}", rate=Rate(20, per=10), lock="call", extension=True
 )
 async def delete_recent_mention(scope: HumanScope, message_id: int) -> None:
     """Remove a message from the list of recent mentions, and from its channel's mention count."""
@@ -89,9 +85,7 @@ async def delete_recent_mention(scope: HumanScope, message_id: int) -> None:
     dismissed = DismissedMention(user_id=caller_id, message_id=message_id)
     await scope.runtime.commit(
         scope.aggregate,
-        [],
-        [],
-        [RecentMentionDelete(caller_id, message_id, mention.channel_id)],
+        events=[RecentMentionDelete(caller_id, message_id, mention.channel_id)],
         store_only=[dismissed],
     )
 
@@ -152,7 +146,6 @@ async def _load_mentions(
     )
 
 
-# On a crash: the step only reads.
 async def _render_mentions(
     scope: HumanScope, query: RecentMentionsQuery, rows: list[Mention]
 ) -> list[MentionedMessage]:
@@ -191,7 +184,7 @@ async def _find_counted(scope: HumanScope, rows: list[Mention]) -> set[int]:
     return {row.message_id for row in stored if row.target_id == caller_id}
 
 
-@operation(name="show_mentions", needs=P.READ_MESSAGE_HISTORY, rate=Rate(200, per=10))
+@operation(needs=P.READ_MESSAGE_HISTORY, rate=Rate(200, per=10))
 async def show_mentions(scope: MessageScope, body: MentionLookup) -> list[MentionedMessage]:
     """Return the messages that exist and still mention the caller."""
     results = [

@@ -14,13 +14,13 @@ async def load_notes(runtime: Runtime, user_id: int) -> dict[str, str]:
     return {str(row.other_id): row.note for row in await runtime.metadata.notes(user_id)}
 
 
-@operation("GET", "/users/@me/notes", anywhere=True, extension=True)
+@operation("GET", "/users/@me/notes", runs_on="any_worker", extension=True)
 async def list_notes(scope: HumanScope) -> dict[str, str]:
     """Return all notes of the caller by user ID."""
     return await load_notes(scope.runtime, scope.caller.user_id)
 
 
-@operation("GET", "/users/@me/notes/{user_id}", anywhere=True, extension=True)
+@operation("GET", "/users/@me/notes/{user_id}", runs_on="any_worker", extension=True)
 async def get_note(scope: HumanScope, user_id: int) -> NoteObject:
     """Return the caller's note about a user."""
     for note in await scope.runtime.metadata.notes(scope.caller.user_id):
@@ -34,7 +34,7 @@ async def get_note(scope: HumanScope, user_id: int) -> NoteObject:
     "/users/@me/notes/{user_id}",
     rate=Rate(30, per=60),
     status=204,
-    commits=True,
+    lock="call",
     extension=True,
 )
 async def update_note(scope: HumanScope, user_id: int, body: NotePut) -> None:
@@ -52,6 +52,6 @@ async def update_note(scope: HumanScope, user_id: int, body: NotePut) -> None:
         raise invalid_form((("note",), "BASE_TYPE_MAX_LENGTH", message))
     events = [UserNoteUpdate(caller_id, user_id, note.note)]
     if note.note:
-        await runtime.commit(scope.aggregate, [], [], events, [note])
+        await runtime.commit(scope.aggregate, events=events, store_only=[note])
     else:
-        await runtime.commit(scope.aggregate, [], [note], events)
+        await runtime.commit(scope.aggregate, delete=[note], events=events)

@@ -40,7 +40,7 @@ from hearth.runtime.scopes import (
 from hearth.util.batches import Batcher
 
 
-@operation(name="update_presence", op=3, rate=Rate(120, per=60))
+@operation(op=3, rate=Rate(120, per=60))
 async def update_presence(scope: UserScope, body: PresencePut) -> None:
     """Set the presence of one of the caller's sessions."""
     if not body.afk:
@@ -53,7 +53,7 @@ async def update_presence(scope: UserScope, body: PresencePut) -> None:
             presence.set_member(user_id, guild_id, is_member=True)
 
 
-@operation(name="find_presence")
+@operation()
 async def find_presence(scope: SystemUserScope) -> Presence | None:
     """Return a user's presence as others see it."""
     user_id = int(scope.params["user_id"])
@@ -70,20 +70,20 @@ async def list_contact_presences(scope: HumanScope) -> list[dict[str, Any]]:
     return json.decode(json.encode(online))
 
 
-@operation(name="record_activity")
+@operation()
 async def record_activity(scope: SystemUserScope, body: ActivityBatch) -> None:
     """Record that users have just done something in another process of the cluster."""
     scope.runtime.activity.active_at |= dict.fromkeys(body.user_ids, scope.runtime.clock.now())
 
 
-@operation(name="find_activity")
+@operation()
 async def find_activity(scope: SystemUserScope, body: ActivityBatch) -> dict[int, float]:
     """Return how many seconds ago users last did something."""
     now, active_at = scope.runtime.clock.now(), scope.runtime.activity.active_at
     return {user_id: now - active_at[user_id] for user_id in body.user_ids if user_id in active_at}
 
 
-@operation(name="is_connected")
+@operation()
 async def is_connected(scope: SystemUserScope) -> bool:
     """Return whether a user may have a session, with or without a connection."""
     return scope.runtime.presence.may_be_connected(int(scope.params["user_id"]))
@@ -121,8 +121,7 @@ async def remove_temporary_members(runtime: Runtime, partitions: PartitionFilter
         await _request_removal(runtime, member.guild_id, member.user_id)
 
 
-# On a crash: the step only reads.
-@operation(name="end_temporary_stay", commits=True)
+@operation(lock="call")
 async def end_temporary_stay(scope: GuildScope) -> None:
     """Remove a temporary member whose last session has ended.
 

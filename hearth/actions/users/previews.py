@@ -88,7 +88,6 @@ def _report_unavailable(requested: PreviewRequest) -> PreviewObject:
     return PreviewObject(channel_id=str(requested.channel_id), unavailable=True)
 
 
-# On a crash: the step only reads.
 async def _load_preview(scope: HumanScope, requested: PreviewRequest) -> PreviewObject | None:
     runtime, caller = scope.runtime, scope.caller
     params = {"channel_id": requested.channel_id}

@@ -69,14 +69,14 @@ async def save_read_marks(runtime: Runtime, marks: Iterable[ReadMark]) -> set[Re
     return failed.union(*await asyncio.gather(*(send(*batch) for batch in batches.values())))
 
 
-@operation(name="check_read_mark", rate=ACK_RATE, bucket="ack_message")
+@operation(rate=ACK_RATE, bucket="ack_message")
 async def check_read_mark(scope: MessageScope) -> int:
     """Pass the checks and the rate limit of ack_message, and return the aggregate's ID."""
     return scope.aggregate.id
 
 
 # On a crash: the caller repeats what is missing.
-@operation(name="store_read_marks")
+@operation()
 async def store_read_marks(scope: GuildLeaderScope, body: ReadMarkBatch) -> list[ReadMark]:
     """Store marks in any of this leader's channels, and return those to retry."""
     runtime = scope.runtime

@@ -128,7 +128,7 @@ async def ack_pins(scope: MessageScope) -> None:
     at_ms = runtime.log.last_pin_ms(scope.channel.id) or 0
     ack = PinAck(user_id=caller_id, channel_id=scope.channel.id, at_ms=at_ms)
     event = ChannelPinsAck(caller_id, scope.channel.id, at_ms, runtime.wall_ms())
-    await runtime.write_and_notify([ack], [event])
+    await runtime.write([ack], events=[event])
 
 
 @operation("POST", "/guilds/{guild_id}/ack", rate=Rate(10, per=10), status=204, extension=True)

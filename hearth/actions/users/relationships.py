@@ -42,7 +42,6 @@ from hearth.core.users.relationships import (
     relationship_object,
 )
 from hearth.runtime.dispatch import dispatch
-from hearth.runtime.follow_ups import follow_up
 from hearth.runtime.moderation.dm_gate import hide_presence, is_unsanctioned_in
 from hearth.runtime.outbox import Step
 from hearth.runtime.runtime import Runtime
@@ -52,7 +51,7 @@ FRIEND, BLOCKED = RelationshipType.FRIEND, RelationshipType.BLOCKED
 INCOMING, OUTGOING = RelationshipType.INCOMING, RelationshipType.OUTGOING
 
 
-@operation("GET", "/users/@me/relationships", anywhere=True, extension=True)
+@operation("GET", "/users/@me/relationships", runs_on="any_worker", extension=True)
 async def list_relationships(scope: HumanScope) -> list[RelationshipObject]:
     """Return the caller's friends, friend requests and blocked users."""
     return await load_relationships(scope.runtime, scope.caller.user_id)
@@ -65,7 +64,6 @@ async def load_relationships(runtime: Runtime, user_id: int) -> list[Relationshi
     return [relationship_object(row, runtime.user(row.other_id)) for row in rows]
 
 
-# On a crash: the callee makes the whole change.
 @operation(
     "POST", "/users/@me/relationships", rate=Rate(10, per=60), extension=True, retry=Action()
 )
@@ -84,7 +82,7 @@ async def send_friend_request(scope: HumanScope, body: FriendRequest) -> None:
     "/users/@me/relationships/{user_id}",
     rate=Rate(20, per=60),
     status=204,
-    commits=True,
+    lock="call",
     extension=True,
 )
 async def create_relationship(
@@ -193,11 +191,10 @@ async def _block(
         events.append(RelationshipRemove(user_id, caller_id, theirs.type, theirs.nickname))
     events += await hide_presence(runtime, caller_id, user_id)
     step = Step("end_blocked_call", {"user_id": caller_id, "blocked_id": user_id})
-    async with follow_up(scope, step) as entries:
-        await scope.commit(save=[after], delete=delete, events=events, store_only=entries)
+    await scope.commit(save=[after], delete=delete, events=events, then=[step])
 
 
-@operation(name="end_blocked_call", any_leader=True)
+@operation(runs_on="any_leader")
 async def end_blocked_call(scope: SystemScope, user_id: int, blocked_id: int) -> None:
     """End two users' call, unless the block has been lifted."""
     relationship = await scope.runtime.metadata.relationship(user_id, blocked_id)
@@ -205,7 +202,7 @@ async def end_blocked_call(scope: SystemScope, user_id: int, blocked_id: int) ->
         await end_dm_call(scope.runtime, user_id, blocked_id)
 
 
-@operation("PATCH", "/users/@me/relationships/{user_id}", status=204, commits=True, extension=True)
+@operation("PATCH", "/users/@me/relationships/{user_id}", status=204, lock="call", extension=True)
 async def update_relationship(
     scope: RelationshipScope, user_id: int, body: RelationshipPatch
 ) -> None:
@@ -227,7 +224,7 @@ async def update_relationship(
     "DELETE",
     "/users/@me/relationships/{user_id}",
     rate=Rate(20, per=60),
-    commits=True,
+    lock="call",
     extension=True,
 )
 async def delete_relationship(scope: RelationshipScope, user_id: int) -> None:

@@ -87,13 +87,13 @@ def _serialize_settings(stored: UserSettingsPatch) -> dict[str, Any]:
     return rendered
 
 
-@operation("GET", "/users/@me/settings", anywhere=True, extension=True)
+@operation("GET", "/users/@me/settings", runs_on="any_worker", extension=True)
 async def get_user_settings(scope: HumanScope) -> dict[str, Any]:
     """Return the settings that the caller's clients share."""
     return render_settings(await load_user_settings(scope.runtime, scope.caller.user_id))
 
 
-@operation("PATCH", "/users/@me/settings", rate=Rate(30, per=60), commits=True, extension=True)
+@operation("PATCH", "/users/@me/settings", rate=Rate(30, per=60), lock="call", extension=True)
 async def update_user_settings(scope: HumanScope, body: UserSettingsPatch) -> dict[str, Any]:
     """Update settings that the caller's clients share.
 
@@ -125,7 +125,9 @@ async def _save_settings(
             me = await render_own_user(scope.runtime, user_id)
             events.append(UserUpdate(user_id, replace(me, locale=after.locale or me.locale)))
         setting = UserSetting(user_id=user_id, kind=JSON_SETTINGS, data=msgspec.json.encode(after))
-        await scope.runtime.commit(scope.aggregate, [], finished, events, [setting])
+        await scope.runtime.commit(
+            scope.aggregate, delete=finished, events=events, store_only=[setting]
+        )
     return after
 
 
@@ -133,7 +135,7 @@ async def _save_settings(
     "PUT",
     "/users/@me/favorite-channels/{channel_id}",
     rate=Rate(30, per=60),
-    commits=True,
+    lock="call",
     extension=True,
 )
 async def add_favorite_channel(scope: HumanScope, channel_id: int) -> None:
@@ -157,7 +159,7 @@ async def add_favorite_channel(scope: HumanScope, channel_id: int) -> None:
     "DELETE",
     "/users/@me/favorite-channels/{channel_id}",
     rate=Rate(30, per=60),
-    commits=True,
+    lock="call",
     extension=True,
 )
 async def delete_favorite_channel(scope: HumanScope, channel_id: int) -> None:
@@ -170,7 +172,7 @@ async def delete_favorite_channel(scope: HumanScope, channel_id: int) -> None:
         await _save_settings(scope, caller_id, before, patch)
 
 
-@operation(name="restrict_guild", commits=True)
+@operation(lock="call")
 async def restrict_guild(scope: SystemUserScope, guild_id: int) -> None:
     """Turn off direct messages from a guild that a user has just joined."""
     if (finished := await unfinished_entries(scope)) is None:
@@ -187,7 +189,7 @@ async def restrict_guild(scope: SystemUserScope, guild_id: int) -> None:
     )
 
 
-@operation(name="learn_locale", commits=True)
+@operation(lock="call")
 async def learn_locale(scope: SystemUserScope, body: ClientLanguage) -> None:
     """Save the client's language as the user's locale, unless one is set."""
     await adopt_client_locale(scope, int(scope.params["user_id"]), body.language)
@@ -231,7 +233,7 @@ async def get_proto_settings(scope: HumanScope, settings_type: str) -> ProtoObje
     "PATCH",
     "/users/@me/settings-proto/{settings_type}",
     rate=Rate(30, per=60),
-    commits=True,
+    lock="call",
     extension=True,
 )
 async def update_proto_settings(
@@ -251,7 +253,7 @@ async def update_proto_settings(
     if data != await runtime.metadata.setting(caller_id, kind):
         setting = UserSetting(user_id=caller_id, kind=kind, data=data)
         event = UserSettingsProtoUpdate(caller_id, kind, text)
-        await runtime.commit(scope.aggregate, [], [], [event], [setting])
+        await runtime.commit(scope.aggregate, events=[event], store_only=[setting])
     return ProtoObject(settings=text)
 
 
@@ -262,7 +264,7 @@ async def update_proto_settings(
     "PATCH",
     "/users/@me/guilds/{guild_id}/settings",
     rate=Rate(30, per=60),
-    commits=True,
+    lock="call",
     extension=True,
 )
 async def update_notification_settings(
@@ -274,7 +276,7 @@ async def update_notification_settings(
 
 
 @operation(
-    "PATCH", "/users/@me/guilds/settings", rate=Rate(30, per=60), commits=True, extension=True
+    "PATCH", "/users/@me/guilds/settings", rate=Rate(30, per=60), lock="call", extension=True
 )
 async def update_all_notification_settings(
     scope: HumanScope, body: NotificationSettingsBulk
@@ -310,7 +312,7 @@ async def _update_notifications(
             )
         rendered.append(notification_settings_object(after, now))
     if store_only:
-        await runtime.commit(scope.aggregate, [], [], events, store_only)
+        await runtime.commit(scope.aggregate, events=events, store_only=store_only)
     return rendered
 
 

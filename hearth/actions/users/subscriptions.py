@@ -7,7 +7,7 @@ from hearth.core.users.subscriptions import GuildSubscription, SubscribeGuild, S
 from hearth.runtime.scopes import GuildScope
 
 
-@operation(name="subscribe_guild", op=14, rate=Rate(120, per=60))
+@operation(op=14, rate=Rate(120, per=60))
 async def subscribe_guild(scope: GuildScope, body: SubscribeGuild) -> GuildSubscription:
     """Subscribe to member list ranges, individual members and typing. Not available to bots.
 
@@ -16,7 +16,7 @@ async def subscribe_guild(scope: GuildScope, body: SubscribeGuild) -> GuildSubsc
     return _subscribe(scope, body)
 
 
-@operation(name="subscribe_guilds", op=37, rate=Rate(120, per=60))
+@operation(op=37, rate=Rate(120, per=60))
 async def subscribe_guilds(scope: GuildScope, body: SubscribeGuilds) -> GuildSubscription:
     """Subscribe to several guilds at once, as with opcode 14. Not available to bots."""
     return _subscribe(scope, body.subscriptions[scope.guild.id])

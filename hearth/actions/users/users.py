@@ -139,7 +139,7 @@ def _render_private_user(
     )
 
 
-@operation("GET", "/users/@me", oauth="identify", anywhere=True)
+@operation("GET", "/users/@me", oauth="identify", runs_on="any_worker")
 async def get_my_user(scope: UserScope) -> PrivateUserObject:
     """Return the caller's account. Bearer tokens need the `email` scope to see the address."""
     rendered, bearer = (
@@ -155,13 +155,7 @@ async def get_my_user(scope: UserScope) -> PrivateUserObject:
     return rendered
 
 
-@operation(
-    "PATCH",
-    "/users/@me",
-    commits=True,
-    rate=Rate(10, per=60),
-    body_bytes=IMAGE_BODY_BYTES,
-)
+@operation("PATCH", "/users/@me", lock="call", rate=Rate(10, per=60), body_bytes=IMAGE_BODY_BYTES)
 async def update_my_user(scope: UserScope, body: MyUserPatch) -> PrivateUserObject:
     """Update the caller's name, profile, images, email address or password.
 
@@ -288,7 +282,7 @@ async def _apply_banner(
     return replace(account, banner=change.hash), change
 
 
-@operation(name="show_user", commits=True)
+@operation(lock="call")
 async def show_user(scope: GuildScope) -> None:
     """Publish a member's new name or avatar to a guild, and record the former names."""
     if scope.caller.kind != "system":
@@ -310,17 +304,19 @@ async def show_user(scope: GuildScope) -> None:
             await scope.runtime.write(names, oldest)
 
 
-@operation(name="confirm_address", commits=True)
+@operation(lock="call")
 async def confirm_address(scope: SystemUserScope, body: EmailConfirmation) -> None:
     """Mark a user's email address as confirmed, unless it has changed since the email."""
     runtime, user_id = scope.runtime, int(scope.params["user_id"])
     row = mark_confirmed(runtime, await runtime.metadata.get_email_address(user_id), body.mark)
     if row is not None:
         rendered = await render_own_user(runtime, user_id, email=EmailChange(row=row))
-        await runtime.commit(scope.aggregate, [], [], [UserUpdate(user_id, rendered)], [row])
+        await runtime.commit(
+            scope.aggregate, events=[UserUpdate(user_id, rendered)], store_only=[row]
+        )
 
 
-@operation("PATCH", "/users/@me/profile", commits=True, body_bytes=IMAGE_BODY_BYTES, extension=True)
+@operation("PATCH", "/users/@me/profile", lock="call", body_bytes=IMAGE_BODY_BYTES, extension=True)
 async def update_my_profile(scope: HumanScope, body: MyProfilePatch) -> ProfileMetadata:
     """Update the caller's profile."""
     runtime, caller_id = scope.runtime, scope.caller.user_id
@@ -330,7 +326,10 @@ async def update_my_profile(scope: HumanScope, body: MyProfilePatch) -> ProfileM
         rendered = await render_own_user(runtime, caller_id, account=account)
         store_only = [account, *banner.save]
         await runtime.commit(
-            scope.aggregate, [], banner.delete, [UserUpdate(caller_id, rendered)], store_only
+            scope.aggregate,
+            delete=banner.delete,
+            events=[UserUpdate(caller_id, rendered)],
+            store_only=store_only,
         )
     return _profile_metadata(account)
 
@@ -425,7 +424,7 @@ async def _has_shared_dm(runtime: Runtime, user_id: int, other_id: int) -> bool:
     return not own_ids.isdisjoint(await runtime.metadata.dm_channel_ids(other_id))
 
 
-@operation("GET", "/users/{user_id}", anywhere=True)
+@operation("GET", "/users/{user_id}", runs_on="any_worker")
 async def get_user(scope: UserScope, user_id: int) -> UserObject:
     """Return a user by ID."""
     await scope.runtime.load_users([user_id])

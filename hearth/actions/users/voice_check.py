@@ -74,7 +74,7 @@ async def check_voice(scope: PublicScope) -> VoiceCheckObject:
     return VoiceCheckObject(PROBE_CREDENTIAL_TTL_S, routes, list(relays))
 
 
-@operation(name="report_voice")
+@operation()
 async def report_voice(scope: OperatorScope) -> VoiceReport:
     """Return the media server's routes for the operator to test."""
     runtime = scope.runtime

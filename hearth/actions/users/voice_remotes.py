@@ -109,7 +109,7 @@ async def list_voice_remotes(scope: HumanScope) -> list[VoiceRemoteObject]:
     return await load_voice_remotes(scope.runtime, scope.caller.user_id)
 
 
-@operation("POST", "/voice/remote-codes", rate=Rate(10, per=60), commits=True, extension=True)
+@operation("POST", "/voice/remote-codes", rate=Rate(10, per=60), lock="call", extension=True)
 async def create_voice_remote_code(scope: HumanScope, body: RemoteCodeForm) -> RemoteCodeObject:
     """Create a code that pairs one remote with this login. It replaces the previous code."""
     runtime, caller = scope.runtime, scope.caller
@@ -133,7 +133,7 @@ async def create_voice_remote_code(scope: HumanScope, body: RemoteCodeForm) -> R
     )
 
 
-@operation("POST", "/voice/remotes", rate=Rate(60, per=60), any_leader=True, extension=True)
+@operation("POST", "/voice/remotes", rate=Rate(60, per=60), runs_on="any_leader", extension=True)
 async def pair_voice_remote(scope: PublicScope, body: RemotePairForm) -> RemoteTokenObject:
     """Exchange a pairing code for a remote's token."""
     runtime = scope.runtime
@@ -159,7 +159,7 @@ async def pair_voice_remote(scope: PublicScope, body: RemotePairForm) -> RemoteT
     return RemoteTokenObject(token=token)
 
 
-@operation("DELETE", "/voice/remotes/{remote_id}", commits=True, extension=True)
+@operation("DELETE", "/voice/remotes/{remote_id}", lock="call", extension=True)
 async def delete_voice_remote(scope: HumanScope, remote_id: int) -> None:
     """Revoke one of the caller's remotes or pairing codes."""
     remotes = await scope.runtime.metadata.voice_remotes(scope.caller.user_id)
@@ -174,7 +174,9 @@ async def delete_voice_remote(scope: HumanScope, remote_id: int) -> None:
 
 
 # On a crash: only state in memory is lost.
-@operation("POST", "/voice/remote-signals", rate=Rate(200, per=1), any_leader=True, extension=True)
+@operation(
+    "POST", "/voice/remote-signals", rate=Rate(200, per=1), runs_on="any_leader", extension=True
+)
 async def send_voice_remote_signal(
     scope: PublicScope, body: RemoteSignalForm
 ) -> RemoteReceiptObject:
@@ -193,7 +195,9 @@ async def send_voice_remote_signal(
     return RemoteReceiptObject(time_ms=now_ms, on_time=on_time)
 
 
-@operation("POST", "/voice/remote-activity", rate=Rate(200, per=1), any_leader=True, extension=True)
+@operation(
+    "POST", "/voice/remote-activity", rate=Rate(200, per=1), runs_on="any_leader", extension=True
+)
 async def set_voice_remote_activity(scope: PublicScope, body: RemoteActivityForm) -> None:
     """Show a game in the user's presence with a remote's token. Repeat it every 10 seconds."""
     remote = await _authenticate(scope, body.token, "voice_remote_activity", ACTIVITY_RATE)
@@ -215,8 +219,9 @@ def _report_activity(
     )
 
 
-# On a crash: the step only reads.
-@operation("POST", "/voice/remote-status", rate=Rate(200, per=1), any_leader=True, extension=True)
+@operation(
+    "POST", "/voice/remote-status", rate=Rate(200, per=1), runs_on="any_leader", extension=True
+)
 async def get_voice_remote_status(scope: PublicScope, body: RemoteTokenForm) -> RemoteStatus:
     """Return whether a remote's browser is in a call, muted or deafened. Poll it every second."""
     remote = await _authenticate(scope, body.token, "voice_remote_status")
@@ -226,7 +231,7 @@ async def get_voice_remote_status(scope: PublicScope, body: RemoteTokenForm) -> 
 
 
 # On a crash: only state in memory is lost.
-@operation(name="poll_voice_remote_status")
+@operation()
 async def poll_voice_remote_status(scope: SystemUserScope, body: StatusRequest) -> RemoteStatus:
     """Return the cached status in the user's leader, and ask the browser to refresh it."""
     runtime, user_id = scope.runtime, int(scope.params["user_id"])

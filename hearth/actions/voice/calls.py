@@ -54,7 +54,7 @@ def _require_dm(scope: ChannelScope) -> None:
         raise ApiError(USERS_ONLY)
 
 
-@operation(name="request_call_state", rate=Rate(60, per=60), commits=True)
+@operation(rate=Rate(60, per=60), lock="call")
 async def request_call_state(scope: ChannelScope, body: UpdateVoiceState) -> None:
     """Join a DM call, or update your own voice state in it (opcode 4 without a guild).
 
@@ -88,7 +88,7 @@ async def _start_call(scope: ChannelScope) -> None:
     scope.publish([CallCreate(dm_call)], save=[dm_call])
 
 
-@operation(name="request_call_connect", op=13, rate=Rate(60, per=60))
+@operation(op=13, rate=Rate(60, per=60))
 async def request_call_connect(scope: ChannelScope, body: CallConnect) -> Any:
     """Return a DM's active call in the format of CALL_CREATE, if there is one."""
     _require_dm(scope)
@@ -110,7 +110,7 @@ async def update_call(scope: ChannelScope, body: CallPatch) -> None:
 
 
 @operation(
-    "POST", "/channels/{channel_id}/call/ring", rate=Rate(10, per=10), commits=True, extension=True
+    "POST", "/channels/{channel_id}/call/ring", rate=Rate(10, per=10), lock="call", extension=True
 )
 async def ring_call(scope: ChannelScope, body: Ring) -> None:
     """Ring some or all recipients who have not joined. Does nothing without an active call."""
@@ -147,7 +147,7 @@ def _on_ring_timeout(runtime: Runtime, aggregate_id: int, ringing: RingingUsers)
     runtime.tasks.start(end(), name="end-ringing")
 
 
-@operation(name="end_ringing", commits=True)
+@operation(lock="call")
 async def end_ringing(scope: SystemAggregateScope, body: RingingUsers) -> None:
     """Stop ringing users who did not pick up in time."""
     dm_call = scope.snapshot.calls.get(scope.aggregate.id)
@@ -155,7 +155,7 @@ async def end_ringing(scope: SystemAggregateScope, body: RingingUsers) -> None:
         _set_ringing(scope, dm_call, {*dm_call.ringing} - {*body.user_ids})
 
 
-@operation("POST", "/channels/{channel_id}/call/stop-ringing", commits=True, extension=True)
+@operation("POST", "/channels/{channel_id}/call/stop-ringing", lock="call", extension=True)
 async def stop_ringing(scope: ChannelScope, body: Ring) -> None:
     """Stop ringing the named users. Without recipients, you decline the call yourself."""
     _require_dm(scope)
@@ -173,7 +173,7 @@ async def end_dm_call(runtime: Runtime, user_id: int, blocked_id: int) -> None:
         await dispatch(runtime, end_call, SYSTEM, {"home_id": channel_id})
 
 
-@operation(name="end_call", commits=True)
+@operation(lock="call")
 async def end_call(scope: SystemAggregateScope) -> None:
     """Disconnect everyone from the call of a DM, which also stops its ringing."""
     scope.runtime.voice.end_unadopted(scope.aggregate.id, lambda state: True)

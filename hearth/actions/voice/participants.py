@@ -79,7 +79,7 @@ def _find_ticket(scope: SystemAggregateScope, state: VoiceState, token: str) -> 
     return ticket
 
 
-@operation(name="enter_voice", commits=True)
+@operation(lock="call")
 async def enter_voice(scope: SystemAggregateScope, body: VoiceToken) -> int:
     """Redeem a voice token, and return the channel ID.
 
@@ -102,7 +102,7 @@ async def enter_voice(scope: SystemAggregateScope, body: VoiceToken) -> int:
     return state.channel_id
 
 
-@operation(name="leave_voice", commits=True)
+@operation(lock="call")
 async def leave_voice(scope: SystemAggregateScope) -> None:
     """Disconnect `user_id` from voice if the named session or connection is still current.
 
@@ -129,7 +129,7 @@ async def leave_voice(scope: SystemAggregateScope) -> None:
         apply_voice_changes(scope.runtime, scope.aggregate, [(state, None)], is_lost=is_lost)
 
 
-@operation(name="move_to_afk", commits=True)
+@operation(lock="call")
 async def move_to_afk(scope: SystemAggregateScope) -> None:
     """Move `user_id`, who is idle, to the guild's AFK channel."""
     guild = scope.snapshot.guild
@@ -151,7 +151,7 @@ async def move_to_afk(scope: SystemAggregateScope) -> None:
     move_to_channel(scope.runtime, scope.aggregate, state, channel)
 
 
-@operation(name="set_streaming", commits=True)
+@operation(lock="call")
 async def set_streaming(scope: SystemAggregateScope) -> None:
     """Record whether `user_id` is sharing a screen on the connection `session_id`."""
     state = _state_or_defer(scope, "set_streaming")
@@ -161,7 +161,7 @@ async def set_streaming(scope: SystemAggregateScope) -> None:
     apply_voice_changes(scope.runtime, scope.aggregate, [(state, replace(state, self_stream=on))])
 
 
-@operation(name="readmit_voice", commits=True)
+@operation(lock="call")
 async def readmit_voice(scope: SystemAggregateScope) -> None:
     """Let `user_id` replace the connection `session_id`, which may still be `closing`."""
     state = _state_or_defer(scope, "readmit_voice")
@@ -175,7 +175,7 @@ async def readmit_voice(scope: SystemAggregateScope) -> None:
     scope.publish(issue(scope.runtime, scope.aggregate, state))
 
 
-@operation(name="pass_voice", commits=True)
+@operation(lock="call")
 async def pass_voice(scope: SystemAggregateScope) -> None:
     """Transfer the call of `user_id` from a lost gateway `session` to its `successor`.
 
@@ -201,7 +201,7 @@ class RestoreVoiceRequest(Struct):
     user_ids: list[int]
 
 
-@operation(name="restore_voice", commits=True)
+@operation(lock="call")
 async def restore_voice(scope: SystemAggregateScope, body: RestoreVoiceRequest) -> None:
     """Restore voice states after a restart.
 

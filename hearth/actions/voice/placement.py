@@ -36,13 +36,13 @@ def _require_registry(scope: Scope) -> VoiceNodeRegistry:
     return scope.runtime.voice.nodes
 
 
-@operation(name="hear_voice_node", any_leader=True)
+@operation(runs_on="any_leader")
 async def hear_voice_node(scope: NodeScope, body: VoiceNode) -> HeartbeatResponse:
     """Record a voice node's heartbeat."""
     return _require_registry(scope).record_heartbeat(body)
 
 
-@operation(name="find_voice_node")
+@operation()
 async def find_voice_node(scope: SystemAggregateScope) -> VoiceNode | None:
     """Return the node that hosts the voice connection `session_id`."""
     for state in scope.snapshot.voice_states.values():
@@ -51,7 +51,7 @@ async def find_voice_node(scope: SystemAggregateScope) -> VoiceNode | None:
     return None
 
 
-@operation(name="place_rooms", commits=True)
+@operation(lock="call")
 async def place_rooms(scope: SystemAggregateScope) -> None:
     """Move the rooms of an aggregate to the nodes where they belong.
 
@@ -82,7 +82,7 @@ def _move_to_node(scope: SystemAggregateScope, states: list[VoiceState], node: s
     runtime.publish(aggregate, moved, events=tokens)
 
 
-@operation(name="adopt_voice", commits=True)
+@operation(lock="call")
 async def adopt_voice(scope: SystemAggregateScope, body: SavedVoiceStates) -> None:
     """Adopt the previous leader's voice states.
 

@@ -61,13 +61,13 @@ async def get_soundboard_default_sounds(scope: UserScope) -> list[SoundObject]:
     return [sound_object(sound) for sound in DEFAULT_SOUNDS.values()]
 
 
-@operation("GET", PATH, anywhere=True)
+@operation("GET", PATH, runs_on="any_worker")
 async def list_guild_soundboard_sounds(scope: GuildScope) -> SoundsObject:
     """Return a guild's sounds. Creators are included if you can manage sounds."""
     return SoundsObject(await _render_sounds(scope, *scope.snapshot.sounds.values()))
 
 
-@operation("GET", f"{PATH}/{{sound_id}}", anywhere=True)
+@operation("GET", f"{PATH}/{{sound_id}}", runs_on="any_worker")
 async def get_guild_soundboard_sound(scope: GuildScope, sound_id: int) -> SoundObject:
     """Return a sound. Its creator is included if you can manage sounds."""
     return (await _render_sounds(scope, SOUNDS.get(scope, sound_id)))[0]
@@ -77,7 +77,7 @@ async def get_guild_soundboard_sound(scope: GuildScope, sound_id: int) -> SoundO
     "POST",
     PATH,
     needs=P.CREATE_GUILD_EXPRESSIONS,
-    commits=True,
+    lock="call",
     status=201,
     retry=refetch(Sound, get_guild_soundboard_sound),
 )
@@ -99,7 +99,7 @@ async def create_guild_soundboard_sound(scope: GuildScope, body: SoundCreate) ->
     return (await _render_sounds(scope, sound))[0]
 
 
-@operation("PATCH", f"{PATH}/{{sound_id}}", commits=True)
+@operation("PATCH", f"{PATH}/{{sound_id}}", lock="call")
 async def update_guild_soundboard_sound(
     scope: GuildScope, sound_id: int, body: SoundPatch
 ) -> SoundObject:
@@ -113,7 +113,7 @@ async def update_guild_soundboard_sound(
     return (await _render_sounds(scope, after))[0]
 
 
-@operation("DELETE", f"{PATH}/{{sound_id}}", commits=True)
+@operation("DELETE", f"{PATH}/{{sound_id}}", lock="call")
 async def delete_guild_soundboard_sound(scope: GuildScope, sound_id: int) -> None:
     """Delete a sound and its file."""
     sound = SOUNDS.get_editable(scope, sound_id)

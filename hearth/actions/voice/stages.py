@@ -37,7 +37,6 @@ from hearth.runtime.scopes import AuditDraft, ChannelScope, UserScope
 _AUDITED_FIELDS = ("topic", "privacy_level")
 
 
-# On a crash: the callee makes the whole change.
 @operation("POST", "/stage-instances", retry=Action())
 async def create_stage_instance(scope: UserScope, body: StageCreate) -> StageInstanceObject:
     """Open a stage. Needs the permissions of a stage moderator."""
@@ -45,7 +44,7 @@ async def create_stage_instance(scope: UserScope, body: StageCreate) -> StageIns
     return await dispatch(scope.runtime, open_stage, scope.caller, params, body, None, scope.reason)
 
 
-@operation(name="open_stage", needs=STAGE_MODERATOR, commits=True)
+@operation(needs=STAGE_MODERATOR, lock="call")
 async def open_stage(scope: ChannelScope, body: StageCreate) -> StageInstanceObject:
     """Open the stage of a channel, and announce it in its chat.
 
@@ -82,7 +81,7 @@ async def get_stage_instance(scope: ChannelScope) -> StageInstanceObject:
     return stage_object(_get_stage(scope))
 
 
-@operation("PATCH", "/stage-instances/{channel_id}", needs=STAGE_MODERATOR, commits=True)
+@operation("PATCH", "/stage-instances/{channel_id}", needs=STAGE_MODERATOR, lock="call")
 async def update_stage_instance(scope: ChannelScope, body: StagePatch) -> StageInstanceObject:
     """Change the topic of a stage, and announce it in its chat."""
     before = after = _get_stage(scope)
@@ -99,7 +98,7 @@ async def update_stage_instance(scope: ChannelScope, body: StagePatch) -> StageI
     return stage_object(after)
 
 
-@operation("DELETE", "/stage-instances/{channel_id}", needs=STAGE_MODERATOR, commits=True)
+@operation("DELETE", "/stage-instances/{channel_id}", needs=STAGE_MODERATOR, lock="call")
 async def delete_stage_instance(scope: ChannelScope) -> None:
     """Close a stage, and announce it in its chat.
 

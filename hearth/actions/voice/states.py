@@ -84,7 +84,7 @@ def _get_voice_channel(scope: GuildScope, channel_id: int) -> tuple[Channel, int
     return channel, permissions
 
 
-@operation(name="request_voice_state", op=4, rate=Rate(60, per=60), commits=True)
+@operation(op=4, rate=Rate(60, per=60), lock="call")
 async def request_voice_state(scope: GuildScope, body: UpdateVoiceState) -> None:
     """Join a voice channel, move to another one, leave voice, or change your own flags.
 
@@ -312,7 +312,7 @@ async def get_voice_state(scope: GuildScope, user_id: int) -> VoiceStateObject:
     return _render_state(scope, state)
 
 
-@operation("PATCH", "/guilds/{guild_id}/voice-states/@me", commits=True)
+@operation("PATCH", "/guilds/{guild_id}/voice-states/@me", lock="call")
 async def update_self_voice_state(scope: GuildScope, body: SelfVoicePatch) -> None:
     """Ask to speak on a stage, join the speakers, or step down.
 
@@ -344,7 +344,7 @@ async def update_self_voice_state(scope: GuildScope, body: SelfVoicePatch) -> No
         apply_voice_changes(scope.runtime, scope.aggregate, [(state, after)])
 
 
-@operation("PATCH", "/guilds/{guild_id}/voice-states/{user_id}", commits=True)
+@operation("PATCH", "/guilds/{guild_id}/voice-states/{user_id}", lock="call")
 async def update_voice_state(scope: GuildScope, user_id: int, body: VoicePatch) -> None:
     """Invite a member to speak on a stage, or move them to the audience. Needs MUTE_MEMBERS."""
     state = _get_state(scope, user_id)
@@ -392,7 +392,7 @@ def _render_state(scope: GuildScope, state: VoiceState) -> VoiceStateObject:
     "PUT",
     "/channels/{channel_id}/voice-status",
     needs=P.SET_VOICE_CHANNEL_STATUS,
-    commits=True,
+    lock="call",
     rate=Rate(10, per=10),
 )
 async def update_voice_channel_status(scope: ChannelScope, body: VoiceStatusPut) -> None:

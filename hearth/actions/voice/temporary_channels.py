@@ -113,7 +113,7 @@ async def open_own_channel(scope: GuildScope, lobby: Channel, member: Member) ->
     "PATCH",
     "/channels/{channel_id}/temporary",
     needs=P.CONNECT,
-    commits=True,
+    lock="call",
     rate=Rate(20, per=60),
     extension=True,
 )
@@ -219,7 +219,7 @@ def _find_abandoned(runtime: Runtime, aggregate: Aggregate) -> Channel | None:
     return next((channel for id, channel in channels.items() if kept_until[id] <= now), None)
 
 
-@operation(name="delete_abandoned_channel", commits=True)
+@operation(lock="call")
 async def delete_abandoned_channel(scope: GuildScope) -> bool:
     """Delete one abandoned temporary channel; return whether there was one."""
     if scope.caller.kind != "system":

@@ -116,7 +116,7 @@ async def _deliver(runtime: Runtime, deliveries: list[CrosspostDelivery]) -> Non
             raise outcome
 
 
-@operation(name="deliver_crosspost")
+@operation()
 async def deliver_crosspost(scope: ChannelScope, body: CrosspostDelivery) -> None:
     """Create, edit or blank the copy of a published message. Idempotent."""
     # The source's next leader can repeat a delivery that is still running here.

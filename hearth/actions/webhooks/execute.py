@@ -191,7 +191,6 @@ async def post_webhook_message(
     return await (send_message if wait else store_message)(scope, message)
 
 
-# On a crash: the callee makes the whole change.
 async def _create_post(
     scope: WebhookTokenScope, body: WebhookExecute, via: WebhookOrigin
 ) -> MessageObject:
@@ -207,7 +206,7 @@ async def _create_post(
     return response
 
 
-@operation(name="open_webhook_post", commits=True)
+@operation(lock="call")
 async def open_webhook_post(scope: WebhookTokenScope, body: NewPost) -> MessageObject:
     """Store a webhook's forum post. Other webhook messages do not need the lock."""
     if scope.channel.id != body.thread.parent_id:  # The webhook was moved in the meantime.

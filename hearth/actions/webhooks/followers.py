@@ -59,7 +59,6 @@ from hearth.core.webhooks.models import (
     webhooks_in_channel,
 )
 from hearth.runtime.dispatch import dispatch
-from hearth.runtime.follow_ups import follow_up
 from hearth.runtime.moderation.age_gate import require_copy_allowed
 from hearth.runtime.scopes import AuditDraft, ChannelScope, MessageScope
 
@@ -77,7 +76,6 @@ class FollowedChannel(Struct):
     name: str
 
 
-# On a crash: the callee makes the whole change.
 @operation(
     "POST",
     "/channels/{channel_id}/followers",
@@ -99,7 +97,7 @@ async def follow_channel(scope: MessageScope, body: FollowChannelForm) -> Follow
     )
 
 
-@operation(name="add_follower", needs=P.MANAGE_WEBHOOKS, commits=True)
+@operation(needs=P.MANAGE_WEBHOOKS, lock="call")
 async def add_follower(scope: ChannelScope, body: FollowedChannel) -> FollowerObject:
     """Create the follower webhook for this channel.
 
@@ -137,13 +135,13 @@ async def add_follower(scope: ChannelScope, body: FollowedChannel) -> FollowerOb
     notice = system_message_step(
         scope, channel.id, MessageType.CHANNEL_FOLLOW_ADD, content=body.name, reference=reference
     )
-    async with follow_up(scope, notice) as entries:
-        await scope.commit(
-            save=[webhook],
-            store_only=[*avatar, *entries],
-            audit=[webhook_audit(None, webhook)],
-            events=[WebhooksUpdate(channel.id)],
-        )
+    await scope.commit(
+        save=[webhook],
+        store_only=avatar,
+        audit=[webhook_audit(None, webhook)],
+        events=[WebhooksUpdate(channel.id)],
+        then=[notice],
+    )
     return FollowerObject(channel_id=str(body.channel_id), webhook_id=str(webhook.id))
 
 
@@ -194,7 +192,7 @@ async def delete_channel_follower(scope: ChannelScope, webhook_id: int) -> None:
     "POST",
     "/channels/{channel_id}/messages/{message_id}/crosspost",
     needs=P.SEND_MESSAGES,
-    commits=True,
+    lock="call",
     retry=Action(),
 )
 async def crosspost_message(scope: MessageScope, message_id: int) -> MessageObject:

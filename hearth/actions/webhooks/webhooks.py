@@ -67,7 +67,7 @@ async def get_webhook(scope: WebhookScope) -> WebhookObject:
     "POST",
     "/channels/{channel_id}/webhooks",
     needs=P.MANAGE_WEBHOOKS,
-    commits=True,
+    lock="call",
     body_bytes=IMAGE_BODY_BYTES,
     retry=refetch(Webhook, get_webhook),
 )
@@ -149,7 +149,7 @@ def list_managed_webhooks(scope: GuildScope) -> list[Webhook]:
     "PATCH",
     "/webhooks/{webhook_id}",
     needs=P.MANAGE_WEBHOOKS,
-    commits=True,
+    lock="call",
     body_bytes=IMAGE_BODY_BYTES,
 )
 async def update_webhook(scope: WebhookScope, body: WebhookPatch) -> WebhookObject:
@@ -173,7 +173,7 @@ def move_webhook(scope: GuildScope, webhook: Webhook, channel_id: int) -> Webhoo
     "POST",
     "/webhooks/{webhook_id}/token",
     needs=P.MANAGE_WEBHOOKS,
-    commits=True,
+    lock="call",
     extension=True,
     retry=refetch(Webhook, get_webhook),
 )
@@ -201,7 +201,7 @@ async def replace_webhook_token(scope: WebhookScope) -> WebhookObject:
     return (await _serialize_webhooks(scope, [after]))[0]
 
 
-@operation("DELETE", "/webhooks/{webhook_id}", needs=P.MANAGE_WEBHOOKS, commits=True)
+@operation("DELETE", "/webhooks/{webhook_id}", needs=P.MANAGE_WEBHOOKS, lock="call")
 async def delete_webhook(scope: WebhookScope) -> None:
     """Delete a webhook. Its messages stay."""
     await _delete(scope)
@@ -217,7 +217,7 @@ async def get_webhook_by_token(scope: WebhookTokenScope) -> WebhookObject:
     "PATCH",
     "/webhooks/{webhook_id}/{webhook_token}",
     rate=Rate(30, per=300),
-    commits=True,
+    lock="call",
     body_bytes=IMAGE_BODY_BYTES,
 )
 async def update_webhook_by_token(
@@ -227,7 +227,7 @@ async def update_webhook_by_token(
     return _serialize_for_token(scope, await _update(scope, scope.webhook, body))
 
 
-@operation("DELETE", "/webhooks/{webhook_id}/{webhook_token}", commits=True)
+@operation("DELETE", "/webhooks/{webhook_id}/{webhook_token}", lock="call")
 async def delete_webhook_by_token(scope: WebhookTokenScope) -> None:
     """Delete the webhook that a token belongs to. Its messages stay."""
     await _delete(scope)

@@ -7,7 +7,6 @@ import msgspec
 from msgspec import Struct
 
 from hearth.core.guilds.channels import Overwrite
-from hearth.core.wire_names import wire_name
 
 T = TypeVar("T", bound=Struct)
 
@@ -45,7 +44,6 @@ MAX_NAMES = 5
 """How many restrictions of each kind a summary names."""
 
 
-@wire_name("KeptRestriction")
 class KeptRestriction(Struct, frozen=True, gc=False, kw_only=True):
     """A difference between a restored backup and the stricter data that it replaced.
 

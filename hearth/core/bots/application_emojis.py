@@ -4,10 +4,8 @@ from msgspec import UNSET, Struct, UnsetType
 
 from hearth.core.messages.expressions.emojis import EmojiName, EmojiObject
 from hearth.core.users.models import User, user_json
-from hearth.core.wire_names import wire_name
 
 
-@wire_name("ApplicationEmoji")
 class ApplicationEmoji(Struct, frozen=True, gc=False, kw_only=True):
     """An emoji that the application's bot can use everywhere. `user_id` uploaded it."""
 

@@ -18,7 +18,6 @@ from hearth.core.users.models import (
     user_object,
 )
 from hearth.core.validation import FormProblem
-from hearth.core.wire_names import wire_name
 
 PRIVILEGED_INTENT_FLAGS = {
     "GUILD_PRESENCES": 1 << 12 | 1 << 13,
@@ -119,7 +118,6 @@ def application_object(
     )
 
 
-@wire_name("Allowance")
 class ApplicationAllowance(Struct, gc=False):
     """Whether the operator lets the caller create applications, and how many."""
 
@@ -165,7 +163,6 @@ class BotPatch(Struct, kw_only=True):
     avatar: str | UnsetType | None = UNSET
 
 
-@wire_name("Localized")
 class LocalizedDescription(Struct, kw_only=True):
     """A description as Discord's OpenAPI spec defines it. Libraries send a plain string."""
 

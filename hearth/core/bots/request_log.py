@@ -6,15 +6,12 @@ from typing import Literal
 from msgspec import Struct
 from msgspec.structs import replace
 
-from hearth.core.wire_names import wire_name
-
 MAX_LOG_ENTRIES = 100
 """Maximum number of entries in the request log of one application."""
 
 RequestSource = Literal["rest", "gateway", "interaction"]
 
 
-@wire_name("Refusal")
 class RequestLogEntry(Struct, frozen=True, gc=False, kw_only=True):
     """A request log entry. It never contains a token or message content.
 
@@ -35,7 +32,6 @@ class RequestLogEntry(Struct, frozen=True, gc=False, kw_only=True):
     count: int = 1
 
 
-@wire_name("RequestLog")
 class RequestLog(Struct, frozen=True, gc=False, kw_only=True):
     """An application's failed requests, newest first."""
 

@@ -2,10 +2,7 @@
 
 from msgspec import Struct
 
-from hearth.core.wire_names import wire_name
 
-
-@wire_name("StandingChange")
 class StandingChange(Struct, frozen=True, gc=False, array_like=True):
     """A user's account or email address was written, so cached sanctions may be stale."""
 
@@ -14,14 +11,12 @@ class StandingChange(Struct, frozen=True, gc=False, array_like=True):
     """The account's state, or None if the email address changed."""
 
 
-@wire_name("RecipientChange")
 class RecipientChange(Struct, frozen=True, gc=False, array_like=True):
     """A change to a user's notification settings, DM privacy or devices, which leaders cache."""
 
     user_id: int
 
 
-@wire_name("TokenRotation")
 class TokenRotation(Struct, frozen=True, gc=False, array_like=True):
     """A revoked token has a successor, so its connections stay open for a new IDENTIFY.
 

@@ -4,11 +4,9 @@ from typing import Any
 
 from hearth.core.events.base import USERS_ONLY_INTENT, Event, EventContext, event
 from hearth.core.permissions import P
-from hearth.core.wire_names import wire_name
 
 
 @event("GUILD_JOIN_REQUEST_CREATE", intent=USERS_ONLY_INTENT, needs=P.KICK_MEMBERS)
-@wire_name("JoinRequestCreate")
 class JoinRequestCreate(Event):
     """A user asks to join the guild."""
 
@@ -20,13 +18,11 @@ class JoinRequestCreate(Event):
 
 
 @event("GUILD_JOIN_REQUEST_DELETE", intent=USERS_ONLY_INTENT, needs=P.KICK_MEMBERS)
-@wire_name("JoinRequestDelete")
 class JoinRequestDelete(JoinRequestCreate):
     """A pending join request was decided or withdrawn."""
 
 
 @event("GUILD_JOIN_REQUEST_UPDATE", intent=USERS_ONLY_INTENT, to="user")
-@wire_name("JoinRequestUpdate")
 class JoinRequestUpdate(Event):
     """A moderator decided the user's request to join a guild."""
 

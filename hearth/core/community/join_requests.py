@@ -11,7 +11,6 @@ from hearth.core.ids import created_ms
 from hearth.core.serialization import Form, Snowflake, timestamp
 from hearth.core.users.models import User, UserObject, user_json
 from hearth.core.validation import FormProblem
-from hearth.core.wire_names import wire_name
 
 FieldLabel = Annotated[str, Meta(min_length=1, max_length=300)]
 FieldDescription = Annotated[str, Meta(max_length=300)]
@@ -89,7 +88,6 @@ def field_object(field: FormField) -> FieldObject:
     )
 
 
-@wire_name("VerificationObject")
 class MemberVerificationObject(Struct, gc=False, kw_only=True):
     """A guild's form. `version` is the time of the last change of its fields."""
 
@@ -99,14 +97,12 @@ class MemberVerificationObject(Struct, gc=False, kw_only=True):
     form_fields: list[FieldObject]
 
 
-@wire_name("Answer")
 class FieldAnswerForm(Struct, kw_only=True):
     """The answer to one field: true for rules, a string, or the index of a choice."""
 
     response: bool | int | Annotated[str, Meta(max_length=1000)] | None = None
 
 
-@wire_name("Application")
 class JoinRequestForm(Struct, kw_only=True):
     """Request body for submit_join_request: one answer per field of this form `version`."""
 
@@ -165,7 +161,6 @@ class JoinRequestsObject(Struct, gc=False, kw_only=True):
     guild_join_requests: list[JoinRequestObject]
 
 
-@wire_name("Verdict")
 class JoinDecisionForm(Struct, kw_only=True):
     """Request body for action_guild_join_request."""
 

@@ -97,7 +97,6 @@ class WelcomeSettings(Struct, frozen=True, gc=False, kw_only=True):
         return any(field.field_type != "TERMS" for field in self.form_fields)
 
 
-@wire_name("OnboardingAnswers")
 class OnboardingAnswers(Struct, frozen=True, gc=False, kw_only=True):
     """The options of the onboarding that a member chose."""
 
@@ -106,7 +105,6 @@ class OnboardingAnswers(Struct, frozen=True, gc=False, kw_only=True):
     option_ids: tuple[int, ...]
 
 
-@wire_name("JoinRequest")
 class JoinRequest(Struct, frozen=True, gc=False, kw_only=True):
     """A user's request to join a guild. `role_ids` are those that the invite gives."""
 
@@ -132,7 +130,6 @@ class VanityUrl(Struct, frozen=True, gc=False, kw_only=True):
     uses: int = 0
 
 
-@wire_name("InviteTargets")
 class InviteTargets(Struct, frozen=True, gc=False, kw_only=True):
     """The only users who can use an invite."""
 

@@ -14,12 +14,10 @@ from hearth.core.community.welcome_screens import (
 )
 from hearth.core.guilds.models import Snapshot
 from hearth.core.serialization import Snowflake
-from hearth.core.wire_names import wire_name
 
 Ids = Annotated[list[Snowflake], Meta(max_length=50)]
 
 
-@wire_name("onboarding.OptionForm")
 class OptionForm(Struct, kw_only=True):
     """An answer in a request. An unknown `id` stands for a new answer."""
 

@@ -7,7 +7,6 @@ from msgspec import Meta, Struct
 from hearth.core.bots.components.forms import ComponentEmoji
 from hearth.core.messages.reactions import ReactionEmoji, ReactionEmojiObject
 from hearth.core.serialization import Snowflake
-from hearth.core.wire_names import wire_name
 
 MAX_ROLE_MENUS = 100
 """Maximum role menus in a guild."""
@@ -34,7 +33,6 @@ class MenuOption(Struct, frozen=True, gc=False, kw_only=True):
     label: str = ""
 
 
-@wire_name("RoleMenu")
 class RoleMenu(Struct, frozen=True, gc=False, kw_only=True):
     """The roles that members can pick on the message `id`. `author_id` has saved it last.
 

@@ -9,7 +9,6 @@ from hearth.core.guilds.display_names import name_limits
 from hearth.core.guilds.forms import GuildName
 from hearth.core.guilds.roles import RoleColorsObject
 from hearth.core.users.models import UserObject
-from hearth.core.wire_names import wire_name
 
 
 class TemplateRole(Struct, gc=False, kw_only=True):
@@ -99,7 +98,6 @@ class TemplateGuild(Struct, gc=False, kw_only=True):
     region: None = None
 
 
-@wire_name("Template")
 class Template(Struct, frozen=True, gc=False, kw_only=True):
     """The template of a guild. Everyone who knows its `code` can use its public channels."""
 

@@ -4,8 +4,6 @@ from typing import Literal
 
 from msgspec import Struct
 
-from hearth.core.wire_names import wire_name
-
 NONE, LOW, MEDIUM, HIGH, VERY_HIGH = range(5)
 
 MIN_ACCOUNT_AGE_MS = 5 * 60_000
@@ -15,7 +13,6 @@ MIN_MEMBERSHIP_MS = 10 * 60_000
 """Required from HIGH up."""
 
 
-@wire_name("Requirement")
 class VerificationRequirement(Struct, frozen=True, gc=False):
     """A requirement that a member does not meet yet. Waiting ends in `retry_after` seconds."""
 
@@ -23,7 +20,6 @@ class VerificationRequirement(Struct, frozen=True, gc=False):
     retry_after: float | None = None
 
 
-@wire_name("verification.VerificationObject")
 class VerificationStatusObject(Struct, gc=False, kw_only=True):
     """A guild's level, what the caller still lacks, and the checks that this server skips."""
 

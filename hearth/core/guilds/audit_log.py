@@ -13,7 +13,6 @@ from hearth.core.serialization import Snowflake, documented_as
 from hearth.core.threads.models import ThreadObject
 from hearth.core.users.models import UserObject
 from hearth.core.webhooks.models import WebhookObject
-from hearth.core.wire_names import wire_name
 
 
 class AuditAction(IntEnum):
@@ -102,7 +101,6 @@ USER_TARGET_ACTIONS = frozenset(
 """Actions that target a user. Message actions target the author."""
 
 
-@wire_name("AuditEntry")
 class AuditEntry(Struct, frozen=True, gc=False, kw_only=True):
     """One action in a guild. `changes` and `options` are JSON in the form of the API.
 

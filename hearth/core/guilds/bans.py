@@ -6,12 +6,10 @@ from msgspec import Meta, Struct
 
 from hearth.core.serialization import Snowflake
 from hearth.core.users.models import User, UserObject, user_json
-from hearth.core.wire_names import wire_name
 
 DAY_S = 24 * 3600
 
 
-@wire_name("Ban")
 class Ban(Struct, frozen=True, gc=False, kw_only=True):
     """A guild ban.
 
@@ -27,7 +25,6 @@ class Ban(Struct, frozen=True, gc=False, kw_only=True):
     reason_shown: bool = False
 
 
-@wire_name("BanSweep")
 class BanSweep(Struct, frozen=True, gc=False, kw_only=True):
     """A running deletion of a banned user's messages, with IDs from `oldest` to `newest`.
 

@@ -23,7 +23,6 @@ from hearth.core.threads.forums import (
     tag_object,
 )
 from hearth.core.validation import FormProblem
-from hearth.core.wire_names import wire_name
 
 
 class ChannelType(IntEnum):
@@ -138,7 +137,6 @@ class Temporary(Struct, frozen=True, gc=False, kw_only=True):
     """The newest message when the lock last shut somebody out. They can report up to this one."""
 
 
-@wire_name("Channel")
 class Channel(Struct, frozen=True, gc=False, kw_only=True):
     """A channel or thread. A DM has no guild (`hearth.core.messages.dms.models`).
 
@@ -463,7 +461,6 @@ def encryption_problems(kind: int, mode: str | UnsetType | None) -> Iterable[For
         )
 
 
-@wire_name("ChannelCreate")
 class ChannelCreateForm(ChannelFields, kw_only=True):
     """Request body for create_guild_channel."""
 

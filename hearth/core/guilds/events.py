@@ -21,13 +21,11 @@ from hearth.core.messages.expressions.stickers import sticker_object
 from hearth.core.permissions import P
 from hearth.core.serialization import timestamp
 from hearth.core.users.models import user_json
-from hearth.core.wire_names import wire_name
 
 # Guilds
 
 
 @event("GUILD_UPDATE", intent=Intent.GUILDS)
-@wire_name("GuildUpdate")
 class GuildUpdate(Event):
     """The guild's settings changed."""
 
@@ -41,7 +39,6 @@ RemovalReason = Literal["kicked", "banned", "deleted"]
 
 
 @event("GUILD_DELETE", intent=Intent.GUILDS, to="user")
-@wire_name("GuildDelete")
 class GuildDelete(Event):
     """The user is no longer a member of the guild, or the guild was deleted."""
 
@@ -66,7 +63,6 @@ class GuildDelete(Event):
 
 
 @event("CHANNEL_CREATE", intent=Intent.GUILDS, to="channel")
-@wire_name("ChannelCreate")
 class ChannelCreate(Event):
     """A channel was created, or has become visible to the session."""
 
@@ -83,13 +79,11 @@ class ChannelCreate(Event):
 
 
 @event("CHANNEL_UPDATE", intent=Intent.GUILDS, to="channel")
-@wire_name("ChannelUpdate")
 class ChannelUpdate(ChannelCreate):
     """A channel's settings changed."""
 
 
 @event("CHANNEL_DELETE", intent=Intent.GUILDS, to="channel")
-@wire_name("ChannelDelete")
 class ChannelDelete(ChannelCreate):
     """A channel was deleted, or is no longer visible to the session."""
 
@@ -98,7 +92,6 @@ class ChannelDelete(ChannelCreate):
 
 
 @event("GUILD_ROLE_CREATE", intent=Intent.GUILDS)
-@wire_name("GuildRoleCreate")
 class GuildRoleCreate(Event):
     """A role was created."""
 
@@ -109,13 +102,11 @@ class GuildRoleCreate(Event):
 
 
 @event("GUILD_ROLE_UPDATE", intent=Intent.GUILDS)
-@wire_name("GuildRoleUpdate")
 class GuildRoleUpdate(GuildRoleCreate):
     """A role changed."""
 
 
 @event("GUILD_ROLE_DELETE", intent=Intent.GUILDS)
-@wire_name("GuildRoleDelete")
 class GuildRoleDelete(Event):
     """A role was deleted."""
 
@@ -137,7 +128,6 @@ class _MemberEvent(Event):
 
 
 @event("GUILD_MEMBER_ADD", intent=Intent.GUILD_MEMBERS, small=True)
-@wire_name("GuildMemberAdd")
 class GuildMemberAdd(_MemberEvent):
     """A user joined the guild."""
 
@@ -146,13 +136,11 @@ class GuildMemberAdd(_MemberEvent):
 
 
 @event("GUILD_MEMBER_UPDATE", intent=Intent.GUILD_MEMBERS, small=True, own=True)
-@wire_name("GuildMemberUpdate")
 class GuildMemberUpdate(GuildMemberAdd):
     """A member's roles, name or timeout changed."""
 
 
 @event("GUILD_MEMBER_REMOVE", intent=Intent.GUILD_MEMBERS, small=True)
-@wire_name("GuildMemberRemove")
 class GuildMemberRemove(_MemberEvent):
     """A member left the guild or was removed."""
 
@@ -167,7 +155,6 @@ class GuildMemberRemove(_MemberEvent):
 
 
 @event("GUILD_AUDIT_LOG_ENTRY_CREATE", intent=Intent.GUILD_MODERATION, needs=P.VIEW_AUDIT_LOG)
-@wire_name("AuditLogEntryCreate")
 class AuditLogEntryCreate(Event):
     """The audit log has a new entry."""
 
@@ -189,7 +176,6 @@ class AuditLogEntryCreate(Event):
 
 
 @event("GUILD_EMOJIS_UPDATE", intent=Intent.GUILD_EXPRESSIONS)
-@wire_name("GuildEmojisUpdate")
 class GuildEmojisUpdate(Event):
     """The guild's emojis changed. `d` lists all emojis."""
 
@@ -205,7 +191,6 @@ class GuildEmojisUpdate(Event):
 
 
 @event("GUILD_STICKERS_UPDATE", intent=Intent.GUILD_EXPRESSIONS)
-@wire_name("GuildStickersUpdate")
 class GuildStickersUpdate(Event):
     """The guild's stickers changed. `d` lists all stickers."""
 
@@ -224,7 +209,6 @@ class GuildStickersUpdate(Event):
 
 
 @event("GUILD_BAN_ADD", intent=Intent.GUILD_MODERATION, needs=P.BAN_MEMBERS | P.VIEW_AUDIT_LOG)
-@wire_name("GuildBanAdd")
 class GuildBanAdd(Event):
     """A user was banned."""
 
@@ -238,7 +222,6 @@ class GuildBanAdd(Event):
 
 
 @event("GUILD_BAN_REMOVE", intent=Intent.GUILD_MODERATION, needs=P.BAN_MEMBERS | P.VIEW_AUDIT_LOG)
-@wire_name("GuildBanRemove")
 class GuildBanRemove(GuildBanAdd):
     """A user was unbanned."""
 
@@ -247,7 +230,6 @@ class GuildBanRemove(GuildBanAdd):
 
 
 @event("INVITE_CREATE", intent=Intent.GUILD_INVITES, to="channel", needs=P.MANAGE_CHANNELS)
-@wire_name("InviteCreate")
 class InviteCreate(Event):
     """An invite was created."""
 
@@ -287,7 +269,6 @@ class InviteCreate(Event):
 
 
 @event("INVITE_DELETE", intent=Intent.GUILD_INVITES, to="channel", needs=P.MANAGE_CHANNELS)
-@wire_name("InviteDelete")
 class InviteDelete(Event):
     """An invite was revoked."""
 

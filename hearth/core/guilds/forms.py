@@ -13,7 +13,6 @@ from hearth.core.guilds.settings import requested_values
 from hearth.core.serialization import Bits, Form, Snowflake
 from hearth.core.users.auth.models import CurrentPassword
 from hearth.core.validation import FormProblem
-from hearth.core.wire_names import wire_name
 
 GuildName = Annotated[str, name_limits(2, 100)]
 VerificationLevel = Literal[0, 1, 2, 3, 4]
@@ -87,14 +86,12 @@ class GuildPatch(Form, kw_only=True):
         return values
 
 
-@wire_name("ChannelOfNew")
 class InitialChannelForm(ChannelCreateForm, kw_only=True):
     """A channel of a new guild. Other parts of the request refer to it by the placeholder `id`."""
 
     id: Snowflake | None = None
 
 
-@wire_name("RoleOfNew")
 class InitialRoleForm(RoleCreate, kw_only=True):
     """A role of a new guild. The first one is @everyone, and `id` is a placeholder."""
 

@@ -10,7 +10,6 @@ from hearth.core.guilds.models import Guild
 from hearth.core.guilds.roles import Role, RoleColorsObject, role_object
 from hearth.core.serialization import Bits, Form, Snowflake, parse_path_id, timestamp
 from hearth.core.users.models import User, UserObject, user_json
-from hearth.core.wire_names import wire_name
 
 HAS_TARGET_USERS = 1 << 4
 """The flag of an invite that only certain users can accept."""
@@ -22,7 +21,6 @@ STREAM_TARGET = 1
 """The `target_type` of an invite to a member's stream."""
 
 
-@wire_name("Invite")
 class Invite(Struct, frozen=True, gc=False, kw_only=True):
     """An invite to a guild. A `max_age_s` or `max_uses` of 0 means no limit.
 
@@ -196,7 +194,6 @@ IdList = Annotated[str, Meta(max_length=6000)]
 """IDs with commas between them."""
 
 
-@wire_name("InviteCreate")
 class InviteCreateForm(Form, kw_only=True):
     """Request body for create_channel_invite."""
 

@@ -18,7 +18,6 @@ from hearth.core.serialization import (
 )
 from hearth.core.users.models import User, UserObject, user_json
 from hearth.core.validation import FormProblem
-from hearth.core.wire_names import wire_name
 
 MAX_TIMEOUT_MS = 28 * 24 * 3600 * 1000
 """Maximum length of a timeout in milliseconds."""
@@ -41,7 +40,6 @@ class Hold:
     """The member is a bot whose owner was kicked or banned. It cannot even read."""
 
 
-@wire_name("Member")
 class Member(Struct, frozen=True, gc=False, kw_only=True):
     """A user's membership in a guild. `roles` are ascending IDs without @everyone.
 
@@ -78,7 +76,6 @@ class Member(Struct, frozen=True, gc=False, kw_only=True):
         return (self.communication_disabled_until_ms or 0) > wall_ms
 
 
-@wire_name("Departure")
 class Departure(Struct, frozen=True, gc=False, kw_only=True):
     """The sanctions that a member had when they last left a guild."""
 

@@ -26,7 +26,6 @@ from hearth.core.users.presence import SharedPresence
 from hearth.core.voice.models import Call, StageInstance, VoiceChannel, VoiceState
 from hearth.core.voice.soundboard import Sound
 from hearth.core.webhooks.models import Webhook
-from hearth.core.wire_names import wire_name
 
 ADULT_LEVELS = (1, 3)
 """The values of `nsfw_level` for an age-restricted guild."""
@@ -46,7 +45,6 @@ GUILD_SETTINGS = (
 """The plain settings of guilds. docs/develop/recipes.md has the steps for a new one."""
 
 
-@wire_name("Guild")
 class Guild(Struct, frozen=True, gc=False, kw_only=True):
     """A guild (Discord reference, "Guild resource"). The @everyone role has the ID of the guild."""
 

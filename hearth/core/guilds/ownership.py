@@ -5,10 +5,8 @@ from typing import Literal
 from msgspec import Struct
 
 from hearth.core.users.auth.models import CurrentPassword
-from hearth.core.wire_names import wire_name
 
 
-@wire_name("OwnerAction")
 class OwnerAction(Struct, frozen=True, gc=False, kw_only=True):
     """A deletion or a transfer. `user_id` is the owner who made it, or None for the operator."""
 

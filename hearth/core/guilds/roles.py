@@ -8,13 +8,11 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 from hearth.core.guilds.display_names import name_limits
 from hearth.core.serialization import Bits, Form
 from hearth.core.validation import FormProblem
-from hearth.core.wire_names import wire_name
 
 MAX_GUILD_ROLES = 250
 """Maximum roles per guild."""
 
 
-@wire_name("Role")
 class Role(Struct, frozen=True, gc=False, kw_only=True):
     """A role of a guild.
 

@@ -7,7 +7,6 @@ from msgspec import Meta, Struct
 from hearth.core.imports.models import ImportCounts, SourceKind
 from hearth.core.operations import RawBody
 from hearth.core.serialization import Snowflake
-from hearth.core.wire_names import wire_name
 
 ImportAction = Literal["start", "pause", "resume", "finish", "undo", "discard"]
 
@@ -167,7 +166,6 @@ class ImportChunkQuery(Struct):
     deflated: bool = False
 
 
-@wire_name("ImportPiece")
 class ImportChunk(RawBody):
     """The bytes of a chunk."""
 

@@ -135,7 +135,6 @@ class ImportRun(Struct, frozen=True, kw_only=True):
         return self.checked is not None and self.checked.again
 
 
-@wire_name("ImportCursor")
 class ImportCursor(Struct, frozen=True, gc=False, kw_only=True):
     """The newest message that a run has read in a channel or thread."""
 
@@ -161,7 +160,6 @@ class ImportedEntity(Struct, frozen=True, gc=False, kw_only=True):
     id: int
 
 
-@wire_name("ImportedPage")
 class ImportedPage(Struct, frozen=True, gc=False, kw_only=True):
     """A ledger page of one channel's imported messages. `ids` packs 8 bytes each, ascending."""
 

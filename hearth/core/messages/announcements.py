@@ -5,13 +5,11 @@ from msgspec import Struct
 from hearth.core.serialization import Snowflake
 from hearth.core.users.models import UserObject
 from hearth.core.webhooks.models import SourceGuildObject
-from hearth.core.wire_names import wire_name
 
 DELETED_TEXT = "[Original Message Deleted]"
 """The content of a copy whose original is gone."""
 
 
-@wire_name("Crosspost")
 class Crosspost(Struct, frozen=True, gc=False, kw_only=True):
     """The copy of a published message for one follower's webhook, in the channel `channel_id`.
 
@@ -26,7 +24,6 @@ class Crosspost(Struct, frozen=True, gc=False, kw_only=True):
     copy_id: int | None = None
 
 
-@wire_name("Follow")
 class FollowChannelForm(Struct, kw_only=True):
     """Request body for follow_channel: the channel that gets the published messages."""
 

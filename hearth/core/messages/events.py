@@ -27,7 +27,6 @@ from hearth.core.messages.models import (
 from hearth.core.messages.reactions import ReactionEmoji, reaction_emoji_object
 from hearth.core.serialization import timestamp
 from hearth.core.threads.events import render_thread
-from hearth.core.wire_names import wire_name
 
 
 def is_author_or_mentioned(message: Message | None, user_id: int) -> bool:
@@ -42,7 +41,6 @@ def _hide_open_poll_results(rendered: MessageObject) -> None:
 
 
 @event("MESSAGE_CREATE", intent=Intent.GUILD_MESSAGES, to="messages", content=True)
-@wire_name("MessageCreate")
 class MessageCreate(Event):
     """A message was sent. `nonce` is the value that its author's client sent."""
 
@@ -125,7 +123,6 @@ class MessageCreate(Event):
 
 
 @event("MESSAGE_UPDATE", intent=Intent.GUILD_MESSAGES, to="messages", content=True)
-@wire_name("MessageUpdate")
 class MessageUpdate(MessageCreate):
     """A message was edited. `d` is the whole message."""
 
@@ -142,7 +139,6 @@ class MessageUpdate(MessageCreate):
 
 
 @event("MESSAGE_DELETE", intent=Intent.GUILD_MESSAGES, to="messages")
-@wire_name("MessageDelete")
 class MessageDelete(Event):
     """A message was deleted."""
 
@@ -162,7 +158,6 @@ class MessageDelete(Event):
 
 
 @event("MESSAGE_ACK", to="user")
-@wire_name("MessageAck")
 class MessageAck(Event):
     """The user has read a channel up to a message."""
 
@@ -230,7 +225,6 @@ class _ReactionEvent(_MessageEvent):
 
 
 @event("MESSAGE_REACTION_ADD", intent=Intent.GUILD_MESSAGE_REACTIONS, to="messages")
-@wire_name("ReactionAdd")
 class ReactionAdd(_ReactionEvent):
     """A user reacted to a message."""
 
@@ -246,19 +240,16 @@ class ReactionAdd(_ReactionEvent):
 
 
 @event("MESSAGE_REACTION_REMOVE", intent=Intent.GUILD_MESSAGE_REACTIONS, to="messages")
-@wire_name("ReactionRemove")
 class ReactionRemove(_ReactionEvent):
     """A reaction was removed."""
 
 
 @event("MESSAGE_REACTION_REMOVE_ALL", intent=Intent.GUILD_MESSAGE_REACTIONS, to="messages")
-@wire_name("ReactionRemoveAll")
 class ReactionRemoveAll(_MessageEvent):
     """All reactions of a message were removed."""
 
 
 @event("MESSAGE_REACTION_REMOVE_EMOJI", intent=Intent.GUILD_MESSAGE_REACTIONS, to="messages")
-@wire_name("ReactionRemoveEmoji")
 class ReactionRemoveEmoji(_MessageEvent):
     """All reactions of a message with one emoji were removed."""
 
@@ -269,7 +260,6 @@ class ReactionRemoveEmoji(_MessageEvent):
 
 
 @event("MESSAGE_DELETE_BULK", intent=Intent.GUILD_MESSAGES, to="messages")
-@wire_name("MessageDeleteBulk")
 class MessageDeleteBulk(Event):
     """Several messages were deleted at once."""
 
@@ -289,13 +279,11 @@ class MessageDeleteBulk(Event):
 
 
 @event("MESSAGES_RESTORE", intent=USERS_ONLY_INTENT, to="messages")
-@wire_name("MessagesRestore")
 class MessagesRestore(MessageDeleteBulk):
     """Deleted messages were restored. Bots do not get this, because they would rerun commands."""
 
 
 @event("CHANNEL_PINS_UPDATE", intent=Intent.GUILDS, direct=Intent.DIRECT_MESSAGES, to="messages")
-@wire_name("ChannelPinsUpdate")
 class ChannelPinsUpdate(Event):
     """A message was pinned or unpinned. Deleting a pinned message sends no such event."""
 

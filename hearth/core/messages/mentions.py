@@ -16,7 +16,6 @@ from hearth.core.ids import MAX_ID
 from hearth.core.messages.models import AllowedMentions
 from hearth.core.permissions import P
 from hearth.core.text.markdown import parse
-from hearth.core.wire_names import wire_name
 
 MAX_MENTIONED_USERS: Final = 100
 """Maximum users that one message mentions. Further ones are not notified."""
@@ -117,7 +116,6 @@ def parse_mentions(
     return ParsedMentions(everyone, tuple(users)[:MAX_MENTIONED_USERS], tuple(role_ids))
 
 
-@wire_name("Mention")
 class Mention(Struct, frozen=True, gc=False, kw_only=True):
     """A message that mentions `target_id`: a user, a role, or the guild for everyone.
 

@@ -57,7 +57,6 @@ from hearth.core.serialization import (
 from hearth.core.threads.models import ThreadObject
 from hearth.core.users.models import User, UserObject, user_json, user_object
 from hearth.core.validation import FormProblem
-from hearth.core.wire_names import wire_name
 
 
 class MessageType(IntEnum):
@@ -554,7 +553,6 @@ class FieldsWithPoll(MessageFields, kw_only=True):
             yield from self.poll.problems()
 
 
-@wire_name("MessageCreate")
 class MessageCreateForm(FieldsWithPoll, kw_only=True):
     """Request body for create_message."""
 

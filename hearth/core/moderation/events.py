@@ -25,7 +25,6 @@ from hearth.core.moderation.reports.visibility import ReportSubject
 from hearth.core.permissions import P
 from hearth.core.threads.access import NO_TIMEOUT_MS
 from hearth.core.users.events import UserEvent
-from hearth.core.wire_names import wire_name
 
 _RULE_INTENT, _EXECUTION_INTENT = (
     Intent.AUTO_MODERATION_CONFIGURATION,
@@ -34,7 +33,6 @@ _RULE_INTENT, _EXECUTION_INTENT = (
 
 
 @event("AUTO_MODERATION_RULE_CREATE", intent=_RULE_INTENT, needs=P.MANAGE_GUILD)
-@wire_name("RuleCreated")
 class RuleCreated(Event):
     """An automod rule was created."""
 
@@ -45,13 +43,11 @@ class RuleCreated(Event):
 
 
 @event("AUTO_MODERATION_RULE_UPDATE", intent=_RULE_INTENT, needs=P.MANAGE_GUILD)
-@wire_name("RuleUpdated")
 class RuleUpdated(RuleCreated):
     """An automod rule was changed."""
 
 
 @event("AUTO_MODERATION_RULE_DELETE", intent=_RULE_INTENT, needs=P.MANAGE_GUILD)
-@wire_name("RuleDeleted")
 class RuleDeleted(RuleCreated):
     """An automod rule was deleted."""
 
@@ -78,7 +74,6 @@ class AutomodExecution(Struct, frozen=True, gc=False, kw_only=True):
     needs=P.MANAGE_GUILD,
     content=True,
 )
-@wire_name("ActionExecuted")
 class ActionExecuted(Event):
     """An automod rule took an action. For a member's name, no channel limits the audience."""
 
@@ -116,7 +111,6 @@ class ActionExecuted(Event):
         }
 
 
-@wire_name("ProfileActionExecuted")
 class ProfileActionExecuted(ActionExecuted):
     """An automod rule took an action because of a member's name."""
 
@@ -124,7 +118,6 @@ class ProfileActionExecuted(ActionExecuted):
 
 
 @event("REPORTS_UPDATE", intent=USERS_ONLY_INTENT, needs=P.MODERATE_MEMBERS)
-@wire_name("ReportsUpdate")
 class ReportsUpdate(Event):
     """A guild's reports changed. Moderators' clients reload the list."""
 
@@ -138,19 +131,16 @@ class ReportsUpdate(Event):
 
 
 @event("APPEALS_UPDATE", intent=USERS_ONLY_INTENT, needs=P.BAN_MEMBERS)
-@wire_name("AppealsUpdate")
 class AppealsUpdate(ReportsUpdate):
     """An appeal against a ban was made or decided."""
 
 
 @event("CLAIM_REQUESTS_UPDATE", intent=USERS_ONLY_INTENT, needs=P.ADMINISTRATOR)
-@wire_name("ClaimRequestsUpdate")
 class ClaimRequestsUpdate(ReportsUpdate):
     """The requests for imported authors may have changed."""
 
 
 @event("USER_CASES_UPDATE", intent=USERS_ONLY_INTENT, to="user")
-@wire_name("CasesUpdate")
 class CasesUpdate(UserEvent):
     """One of the user's reports or appeals was decided, or the user has read the outcomes."""
 

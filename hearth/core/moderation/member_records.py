@@ -42,7 +42,6 @@ class JoinSource(Struct, frozen=True, gc=False, kw_only=True):
     greeting: int = GreetingState.NONE
 
 
-@wire_name("FormerName")
 class FormerName(Struct, frozen=True, gc=False, kw_only=True):
     """A member's former name. `folded` is normalized for search."""
 
@@ -53,7 +52,6 @@ class FormerName(Struct, frozen=True, gc=False, kw_only=True):
     until_ms: int
 
 
-@wire_name("MemberFlag")
 class MemberFlag(Struct, frozen=True, gc=False, kw_only=True):
     """A moderator's flag on a user. It persists if the user leaves and rejoins."""
 
@@ -61,7 +59,6 @@ class MemberFlag(Struct, frozen=True, gc=False, kw_only=True):
     user_id: int
 
 
-@wire_name("ModeratorNote")
 class ModeratorNote(Struct, frozen=True, gc=False, kw_only=True):
     """A note about a user, visible to a guild's moderators."""
 
@@ -156,7 +153,6 @@ class MembersAction(Form, kw_only=True):
             yield (name,), "BASE_TYPE_REQUIRED", "This field is required"
 
 
-@wire_name("Failure")
 class BulkActionFailure(Struct, gc=False, kw_only=True):
     """A user for whom a bulk action failed, with the error."""
 
@@ -212,7 +208,6 @@ class FormerNameObject(Struct, gc=False, kw_only=True):
     until: str
 
 
-@wire_name("ArrivalObject")
 class JoinSourceObject(Struct, gc=False, kw_only=True):
     """The invite of a user. `code` is null for callers who may not list invites."""
 
@@ -220,7 +215,6 @@ class JoinSourceObject(Struct, gc=False, kw_only=True):
     inviter_id: str | None
 
 
-@wire_name("PersonObject")
 class MemberRecordObject(Struct, gc=False, kw_only=True):
     """A user's moderation record in a guild.
 

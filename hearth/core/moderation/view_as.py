@@ -10,7 +10,6 @@ from hearth.core.guilds.members import MemberObject
 from hearth.core.moderation.member_records import MAX_BULK_MEMBERS
 from hearth.core.serialization import Bits, Form, Snowflake
 from hearth.core.validation import FormProblem
-from hearth.core.wire_names import wire_name
 
 
 class ViewQuery(Form, kw_only=True):
@@ -44,7 +43,6 @@ class PermissionExplanationQuery(Struct, kw_only=True):
     permission: Annotated[str, Meta(max_length=100)] = "VIEW_CHANNEL"
 
 
-@wire_name("WhyObject")
 class PermissionExplanationObject(Struct, gc=False, kw_only=True):
     """Whether a member has a permission, and an English sentence for each rule that counts."""
 
@@ -63,7 +61,6 @@ _REQUIRED_FIELDS = {
 """The fields that each change needs."""
 
 
-@wire_name("DryRun")
 class PermissionDryRunForm(Form, kw_only=True):
     """Body of dry_run_permissions. With `sync`, a channel takes the overwrites of a category."""
 
@@ -82,7 +79,6 @@ class PermissionDryRunForm(Form, kw_only=True):
                 yield (name,), "BASE_TYPE_REQUIRED", "This field is required"
 
 
-@wire_name("EffectObject")
 class VisibilityChangeObject(Struct, gc=False, kw_only=True):
     """Channels that the same `count` members gain or lose. `members` are the first of them."""
 
@@ -92,7 +88,6 @@ class VisibilityChangeObject(Struct, gc=False, kw_only=True):
     includes_you: bool
 
 
-@wire_name("sight.DryRunObject")
 class PermissionDryRunObject(Struct, gc=False, kw_only=True):
     """The effects of a change, in the channels that the caller sees."""
 

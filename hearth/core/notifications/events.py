@@ -5,11 +5,9 @@ from typing import Any
 from hearth.core.events.base import USERS_ONLY_INTENT, EventContext, event
 from hearth.core.notifications.models import PreferencesObject
 from hearth.core.users.events import UserEvent
-from hearth.core.wire_names import wire_name
 
 
 @event("NOTIFICATION_PREFERENCES_UPDATE", intent=USERS_ONLY_INTENT, to="user")
-@wire_name("NotificationPreferencesUpdate")
 class NotificationPreferencesUpdate(UserEvent):
     """The user changed notification preferences. `d` has all of them."""
 

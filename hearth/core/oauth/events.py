@@ -7,11 +7,9 @@ from msgspec.structs import replace
 from hearth.core.events.base import Event, EventContext, Intent, event, guild_id_of
 from hearth.core.oauth.integrations import IntegrationObject
 from hearth.core.permissions import P
-from hearth.core.wire_names import wire_name
 
 
 @event("INTEGRATION_CREATE", intent=Intent.GUILD_INTEGRATIONS, needs=P.MANAGE_GUILD)
-@wire_name("IntegrationCreate")
 class IntegrationCreate(Event):
     """An application was added to the guild."""
 
@@ -22,13 +20,11 @@ class IntegrationCreate(Event):
 
 
 @event("INTEGRATION_UPDATE", intent=Intent.GUILD_INTEGRATIONS, needs=P.MANAGE_GUILD)
-@wire_name("IntegrationUpdate")
 class IntegrationUpdate(IntegrationCreate):
     """An application was added again, with other scopes or by another user."""
 
 
 @event("INTEGRATION_DELETE", intent=Intent.GUILD_INTEGRATIONS, needs=P.MANAGE_GUILD)
-@wire_name("IntegrationDelete")
 class IntegrationDelete(Event):
     """An application was removed from the guild."""
 
@@ -40,7 +36,6 @@ class IntegrationDelete(Event):
 
 
 @event("GUILD_INTEGRATIONS_UPDATE", intent=Intent.GUILD_INTEGRATIONS)
-@wire_name("GuildIntegrationsUpdate")
 class GuildIntegrationsUpdate(Event):
     """The guild's integrations changed."""
 

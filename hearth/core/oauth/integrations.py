@@ -6,13 +6,11 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 
 from hearth.core.serialization import Bits, Snowflake
 from hearth.core.users.models import Application, User, UserObject, user_object
-from hearth.core.wire_names import wire_name
 
 BOT_SCOPE = "bot"
 COMMANDS_SCOPE = "applications.commands"
 
 
-@wire_name("Integration")
 class Integration(Struct, frozen=True, gc=False, kw_only=True):
     """An application in a guild. `user_id` is the user who added it, member or not.
 

@@ -8,7 +8,6 @@ from hearth.core.guilds.models import GuildObject
 from hearth.core.oauth.integrations import BOT_SCOPE, COMMANDS_SCOPE
 from hearth.core.serialization import Bits, Snowflake
 from hearth.core.users.models import Application, User, UserObject, user_object
-from hearth.core.wire_names import wire_name
 
 WEBHOOK_SCOPE = "webhook.incoming"
 UPDATE_COMMANDS_SCOPE = "applications.commands.update"
@@ -43,7 +42,6 @@ def parse_scopes(text: str) -> tuple[str, ...]:
 # Stored types
 
 
-@wire_name("Authorization")
 class Authorization(Struct, frozen=True, gc=False, kw_only=True):
     """All scopes that a user has granted an application. Its codes and tokens end with it."""
 
@@ -53,7 +51,6 @@ class Authorization(Struct, frozen=True, gc=False, kw_only=True):
     created_at_ms: int
 
 
-@wire_name("AuthorizationCode")
 class AuthorizationCode(Struct, frozen=True, gc=False, kw_only=True):
     """An authorization code. Only its SHA-256 hash is stored.
 
@@ -78,7 +75,6 @@ class AuthorizationCode(Struct, frozen=True, gc=False, kw_only=True):
     used: bool = False
 
 
-@wire_name("AccessToken")
 class AccessToken(Struct, frozen=True, gc=False, kw_only=True):
     """SHA-256 hashes of an access token, its refresh token and the originating code.
 
@@ -94,7 +90,6 @@ class AccessToken(Struct, frozen=True, gc=False, kw_only=True):
     code_hash: bytes | None = None
 
 
-@wire_name("SigningKey")
 class SigningKey(Struct, frozen=True, gc=False, kw_only=True):
     """An RSA key that signs ID tokens: PKCS 8, encrypted with the server's key."""
 
@@ -195,7 +190,6 @@ class AuthorizeObject(Struct, gc=False, kw_only=True):
     guilds: list[GuildChoice]
 
 
-@wire_name("oauth.LocationObject")
 class OAuthRedirectObject(Struct, gc=False):
     """The URL to redirect the browser to."""
 
@@ -229,7 +223,6 @@ class RevokeForm(ClientForm, kw_only=True):
     token: str = ""
 
 
-@wire_name("TokenObject")
 class OAuthTokenObject(Struct, gc=False, kw_only=True):
     """New tokens. `guild` and `webhook` come with the scopes `bot` and `webhook.incoming`."""
 

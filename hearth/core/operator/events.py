@@ -5,11 +5,9 @@ from typing import Any
 from hearth.core.events.base import USERS_ONLY_INTENT, EventContext, event
 from hearth.core.operator.models import AlertObject
 from hearth.core.users.events import UserEvent
-from hearth.core.wire_names import wire_name
 
 
 @event("SERVER_ALERTS_UPDATE", intent=USERS_ONLY_INTENT, to="user")
-@wire_name("ServerAlertsUpdate")
 class ServerAlertsUpdate(UserEvent):
     """All alerts of the server, for an operator: after READY if there are any, and on changes."""
 

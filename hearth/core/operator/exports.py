@@ -6,7 +6,6 @@ from typing import Annotated, Literal
 from msgspec import Meta, Struct
 
 from hearth.core.serialization import timestamp
-from hearth.core.wire_names import wire_name
 
 QUEUED, RUNNING, FAILED, COMPLETED = range(4)
 """The values of `Harvest.status`. They are stored, so never change them. RUNNING is not stored."""
@@ -15,7 +14,6 @@ EXPORT_TTL_MS = 7 * 24 * 3_600_000
 """How long an export file is kept."""
 
 
-@wire_name("Harvest")
 class Harvest(Struct, frozen=True, gc=False, kw_only=True):
     """The last export that a user requested. `id` is the name of its file."""
 
@@ -71,7 +69,6 @@ def harvest_object(harvest: Harvest) -> HarvestObject:
 # Guild exports
 
 
-@wire_name("GuildExport")
 class GuildExport(Struct, frozen=True, gc=False, kw_only=True):
     """The last export that the owner of a guild requested. `id` is the name of its file."""
 

@@ -13,7 +13,6 @@ from hearth.core.voice.ports import MediaHealth
 from hearth.core.wire_names import wire_name
 
 
-@wire_name("StoredSettings")
 class StoredSettings(Struct, frozen=True, gc=False, kw_only=True):
     """The one row with all console settings. `content` is a sealed JSON object."""
 

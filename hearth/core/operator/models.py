@@ -30,7 +30,6 @@ class OperatorLogEntry(Struct, frozen=True, gc=False, kw_only=True):
     """Whether the request ended with an error."""
 
 
-@wire_name("Alert")
 class Alert(Struct, frozen=True, gc=False, kw_only=True):
     """A problem of the server, and what to do about it."""
 

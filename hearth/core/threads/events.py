@@ -15,7 +15,6 @@ from hearth.core.threads.models import (
     thread_member_object,
     thread_object,
 )
-from hearth.core.wire_names import wire_name
 
 
 def render_thread(context: EventContext, thread: Thread, reader_id: int = 0) -> ThreadObject:
@@ -43,7 +42,6 @@ class ThreadEvent(Event):
 
 
 @event("THREAD_CREATE", intent=Intent.GUILDS, to="channel")
-@wire_name("ThreadCreate")
 class ThreadCreate(ThreadEvent):
     """A thread was created, or the user was added to a thread. Its members get `member`."""
 
@@ -58,7 +56,6 @@ class ThreadCreate(ThreadEvent):
 
 
 @event("THREAD_UPDATE", intent=Intent.GUILDS, to="channel")
-@wire_name("ThreadUpdate")
 class ThreadUpdate(ThreadEvent):
     """A thread's settings changed, or it was archived or unarchived. Counters send no event."""
 
@@ -69,7 +66,6 @@ class ThreadUpdate(ThreadEvent):
 
 
 @event("THREAD_DELETE", intent=Intent.GUILDS, to="channel")
-@wire_name("ThreadDelete")
 class ThreadDelete(ThreadEvent):
     """A thread was deleted, or a user was removed from a private thread."""
 
@@ -87,7 +83,6 @@ class ThreadDelete(ThreadEvent):
 
 
 @event("THREAD_MEMBERS_UPDATE", intent=Intent.GUILD_MEMBERS, to="channel", own=True)
-@wire_name("ThreadMembersUpdate")
 class ThreadMembersUpdate(ThreadEvent):
     """Users joined or left a thread."""
 
@@ -121,7 +116,6 @@ def _render_added_member(context: EventContext, joined: ThreadMember) -> ThreadM
 
 
 @event("THREAD_MEMBER_UPDATE", intent=Intent.GUILDS, to="user")
-@wire_name("ThreadMemberUpdate")
 class ThreadMemberUpdate(Event):
     """A thread that the user has joined was unarchived."""
 
@@ -134,7 +128,6 @@ class ThreadMemberUpdate(Event):
 
 
 @event("THREAD_LIST_SYNC", intent=Intent.GUILDS, to="user")
-@wire_name("ThreadListSync")
 class ThreadListSync(Event):
     """The user gained access to channels with active threads, or the client requested them all."""
 

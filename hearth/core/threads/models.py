@@ -20,7 +20,6 @@ from hearth.core.ids import created_ms
 from hearth.core.serialization import Form, Snowflake, parse_timestamp, timestamp
 from hearth.core.text.words import tokenize
 from hearth.core.validation import FormProblem
-from hearth.core.wire_names import wire_name
 
 PINNED = 1 << 1
 """The flag of a post that stays at the top of its forum. It is never archived automatically."""
@@ -29,7 +28,6 @@ MAX_COUNTED_MEMBERS = 50
 """Maximum `member_count`, as on Discord."""
 
 
-@wire_name("ThreadMember")
 class ThreadMember(Struct, frozen=True, gc=False, kw_only=True):
     """A member of a guild who has joined one of its threads."""
 
@@ -39,7 +37,6 @@ class ThreadMember(Struct, frozen=True, gc=False, kw_only=True):
     joined_at_ms: int
 
 
-@wire_name("ThreadCount")
 class ThreadCount(Struct, frozen=True, gc=False, kw_only=True):
     """The counters of a thread. They follow the message log within a second.
 

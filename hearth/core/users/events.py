@@ -28,11 +28,9 @@ from hearth.core.users.presence import (
 from hearth.core.users.relationships import RelationshipObject
 from hearth.core.users.settings import NotificationSettingsObject
 from hearth.core.voice.remotes import RemoteActivity
-from hearth.core.wire_names import wire_name
 
 
 @event("USER_UPDATE", to="user")
-@wire_name("UserUpdate")
 class UserUpdate(Event):
     """The user's own account changed. `d` is the whole account."""
 
@@ -48,7 +46,6 @@ class UserUpdate(Event):
 
 
 @event("AUTH_SESSION_CHANGE", intent=USERS_ONLY_INTENT, to="user")
-@wire_name("AuthSessionChange")
 class AuthSessionChange(Event):
     """The session's token was replaced, so the client must identify again."""
 
@@ -67,7 +64,6 @@ class AuthSessionChange(Event):
 
 
 @event("SECURITY_EVENT_CREATE", intent=USERS_ONLY_INTENT, to="user")
-@wire_name("SecurityEventCreate")
 class SecurityEventCreate(Event):
     """The user's security history has a new entry."""
 
@@ -84,7 +80,6 @@ class SecurityEventCreate(Event):
 
 
 @event("PRESENCE_UPDATE", intent=Intent.GUILD_PRESENCES, small=True, followed=True, to_others=True)
-@wire_name("PresenceUpdate")
 class PresenceUpdate(Event):
     """A member's status or activities changed."""
 
@@ -100,7 +95,6 @@ class PresenceUpdate(Event):
 
 
 @event("TYPING_START", intent=Intent.GUILD_MESSAGE_TYPING, to="messages", small=True, followed=True)
-@wire_name("TypingStart")
 class TypingStart(Event):
     """A member is typing. Show this for ten seconds."""
 
@@ -140,7 +134,6 @@ class UserEvent(Event):
 
 
 @event("RELATIONSHIP_ADD", intent=USERS_ONLY_INTENT, to="user")
-@wire_name("RelationshipAdd")
 class RelationshipAdd(UserEvent):
     """A user became a friend, sent or got a friend request, or was blocked."""
 
@@ -164,13 +157,11 @@ class RelationshipAdd(UserEvent):
 
 
 @event("RELATIONSHIP_UPDATE", intent=USERS_ONLY_INTENT, to="user")
-@wire_name("RelationshipUpdate")
 class RelationshipUpdate(RelationshipAdd):
     """A friend's nickname changed."""
 
 
 @event("RELATIONSHIP_REMOVE", intent=USERS_ONLY_INTENT, to="user")
-@wire_name("RelationshipRemove")
 class RelationshipRemove(UserEvent):
     """A user is no longer a friend or blocked, or a friend request was withdrawn."""
 
@@ -182,7 +173,6 @@ class RelationshipRemove(UserEvent):
         return {"id": str(self.other), "type": self.type, "nickname": self.nickname}
 
 
-@wire_name("EventsLost")
 class EventsLost(UserEvent):
     """Makes a user's sessions identify again. Clients never see it."""
 
@@ -192,7 +182,6 @@ class EventsLost(UserEvent):
     """The restored guild, if the sessions lack nothing else. They then get only that guild."""
 
 
-@wire_name("FriendPresence")
 class FriendPresence(UserEvent):
     """The presence of a friend, or of the other user of an open DM. Its name is PRESENCE_UPDATE."""
 
@@ -220,7 +209,6 @@ def friend_presence(user_id: int, presence: Presence | SharedPresence | None) ->
 
 
 @event("USER_NOTE_UPDATE", intent=USERS_ONLY_INTENT, to="user")
-@wire_name("UserNoteUpdate")
 class UserNoteUpdate(UserEvent):
     """A note about a user changed. An empty note was deleted."""
 
@@ -232,7 +220,6 @@ class UserNoteUpdate(UserEvent):
 
 
 @event("ARCHIVE_CONSENT_UPDATE", intent=USERS_ONLY_INTENT, to="user")
-@wire_name("ArchiveConsentUpdate")
 class ArchiveConsentUpdate(UserEvent):
     """The user's choices for public archives or bridges changed. Clients fetch them again."""
 
@@ -241,7 +228,6 @@ class ArchiveConsentUpdate(UserEvent):
 
 
 @event("USER_GIFS_UPDATE", intent=USERS_ONLY_INTENT, to="user")
-@wire_name("UserGifsUpdate")
 class UserGifsUpdate(UserEvent):
     """The user's favorite or recent GIFs changed. Clients fetch them again."""
 
@@ -250,7 +236,6 @@ class UserGifsUpdate(UserEvent):
 
 
 @event("VOICE_REMOTE_SIGNAL", intent=USERS_ONLY_INTENT, to="user")
-@wire_name("VoiceRemoteSignal")
 class VoiceRemoteSignal(UserEvent):
     """A paired remote asks a login to talk, mute, deafen, report its status or show a game."""
 
@@ -273,7 +258,6 @@ class VoiceRemoteSignal(UserEvent):
 
 
 @event("USER_SETTINGS_UPDATE", intent=USERS_ONLY_INTENT, to="user")
-@wire_name("UserSettingsUpdate")
 class UserSettingsUpdate(UserEvent):
     """Settings that clients share changed. `d` has the changed settings."""
 
@@ -286,7 +270,6 @@ class UserSettingsUpdate(UserEvent):
 
 
 @event("USER_SETTINGS_PROTO_UPDATE", intent=USERS_ONLY_INTENT, to="user")
-@wire_name("UserSettingsProtoUpdate")
 class UserSettingsProtoUpdate(UserEvent):
     """Settings in the form of protocol buffers changed. `d` has all settings of their type."""
 
@@ -298,7 +281,6 @@ class UserSettingsProtoUpdate(UserEvent):
 
 
 @event("USER_GUILD_SETTINGS_UPDATE", intent=USERS_ONLY_INTENT, to="user")
-@wire_name("UserGuildSettingsUpdate")
 class UserGuildSettingsUpdate(UserEvent):
     """The notification settings of a guild or of DMs changed."""
 
@@ -309,7 +291,6 @@ class UserGuildSettingsUpdate(UserEvent):
 
 
 @event("CHANNEL_PINS_ACK", intent=USERS_ONLY_INTENT, to="user")
-@wire_name("ChannelPinsAck")
 class ChannelPinsAck(UserEvent):
     """The user has seen all pins of a channel."""
 
@@ -326,7 +307,6 @@ class ChannelPinsAck(UserEvent):
 
 
 @event("RECENT_MENTION_DELETE", intent=USERS_ONLY_INTENT, to="user")
-@wire_name("RecentMentionDelete")
 class RecentMentionDelete(UserEvent):
     """The user removed a message from the list of recent mentions."""
 
@@ -338,7 +318,6 @@ class RecentMentionDelete(UserEvent):
 
 
 @event("RECENT_MENTION_RESTORE", intent=USERS_ONLY_INTENT, to="user")
-@wire_name("RecentMentionRestore")
 class RecentMentionRestore(UserEvent):
     """The user returned a message to the list of recent mentions."""
 
@@ -350,7 +329,6 @@ class RecentMentionRestore(UserEvent):
 
 
 @event("SESSIONS_REPLACE", intent=USERS_ONLY_INTENT, to="user")
-@wire_name("SessionsReplace")
 class SessionsReplace(UserEvent):
     """The user's sessions or their presences changed. `d` lists all sessions."""
 

@@ -9,10 +9,8 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 
 from hearth.core.ids import raw_id
 from hearth.core.serialization import Form, to_raw_json
-from hearth.core.wire_names import wire_name
 
 
-@wire_name("User")
 class User(Struct, frozen=True, gc=False, cache_hash=True, kw_only=True):
     """A human or bot user. `flags` are the public user flags.
 
@@ -43,7 +41,6 @@ def deleted_username(user_id: int) -> str:
     return f"deleted_user_{user_id:x}"
 
 
-@wire_name("Credential")
 class Credential(Struct, frozen=True, gc=False, kw_only=True):
     """The argon2id hash of a user's password, in PHC form.
 
@@ -54,7 +51,6 @@ class Credential(Struct, frozen=True, gc=False, kw_only=True):
     password_hash: str
 
 
-@wire_name("Token")
 class Token(Struct, frozen=True, gc=False, kw_only=True):
     """A token. Only the SHA-256 of its text is stored.
 
@@ -82,7 +78,6 @@ CONTENT_INTENT_FLAGS = 1 << 18 | 1 << 19
 """Either of these application flags enables the MESSAGE_CONTENT intent."""
 
 
-@wire_name("Application")
 class Application(Struct, frozen=True, gc=False, kw_only=True):
     """A bot's application. `flags` has the privileged intents that it may use.
 
@@ -130,7 +125,6 @@ def is_client_secret(application: Application, secret: str) -> bool:
     return stored is not None and hmac.compare_digest(stored, hash_client_secret(secret))
 
 
-@wire_name("ReadState")
 class ReadState(Struct, frozen=True, gc=False, kw_only=True):
     """The last message that a user has read in a channel."""
 
@@ -232,7 +226,6 @@ def private_user_object(
     )
 
 
-@wire_name("Login")
 class LoginForm(Form, kw_only=True):
     """Request body for login (discord-userdoccers, "Authentication").
 

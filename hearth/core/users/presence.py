@@ -8,10 +8,7 @@ from typing import Annotated, Any, Literal, cast, get_args
 import msgspec
 from msgspec import Meta, Raw, Struct
 
-from hearth.core.wire_names import wire_name
 
-
-@wire_name("Presence")
 class Presence(Struct, frozen=True, gc=False, kw_only=True):
     """The presence of an online user as others see it (Discord reference, "Presence update").
 

@@ -27,7 +27,6 @@ class RelationshipType(IntEnum):
     OUTGOING = 4
 
 
-@wire_name("Relationship")
 class Relationship(Struct, frozen=True, gc=False, kw_only=True):
     """The relationship of `user_id` to `other_id`. The other user has a row too, unless blocked."""
 

@@ -52,7 +52,6 @@ class ChannelOverride(Struct, frozen=True, gc=False, kw_only=True):
         return self.muted and (self.mute_until_ms is None or wall_ms < self.mute_until_ms)
 
 
-@wire_name("NotificationSettings")
 class NotificationSettings(Struct, frozen=True, gc=False, kw_only=True):
     """The notification settings of a guild, or of DMs if `guild_id` is 0."""
 
@@ -77,7 +76,6 @@ class NotificationSettings(Struct, frozen=True, gc=False, kw_only=True):
         return self.muted and (self.mute_until_ms is None or wall_ms < self.mute_until_ms)
 
 
-@wire_name("PinAck")
 class PinAck(Struct, frozen=True, gc=False, kw_only=True):
     """The newest pin of a channel that a user has seen."""
 
@@ -86,7 +84,6 @@ class PinAck(Struct, frozen=True, gc=False, kw_only=True):
     at_ms: int
 
 
-@wire_name("DismissedMention")
 class DismissedMention(Struct, frozen=True, gc=False, kw_only=True):
     """A mention that a user removed from the list of recent mentions."""
 

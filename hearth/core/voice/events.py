@@ -19,14 +19,12 @@ from hearth.core.voice.models import (
     voice_state_object,
 )
 from hearth.core.voice.soundboard import Sound, sound_object
-from hearth.core.wire_names import wire_name
 
 DEFAULT_REGION = "hearth"
 """The region of a single machine, and of nodes that configure none."""
 
 
 @event("VOICE_STATE_UPDATE", intent=Intent.GUILD_VOICE_STATES, to="channel")
-@wire_name("VoiceStateUpdate")
 class VoiceStateUpdate(Event):
     """A user joined or left a voice channel, moved, or changed a voice state."""
 
@@ -64,7 +62,6 @@ class VoiceStateUpdate(Event):
 
 
 @event("VOICE_SERVER_UPDATE", to="user")
-@wire_name("VoiceServerUpdate")
 class VoiceServerUpdate(Event):
     """The endpoint and token for a session's voice connection."""
 
@@ -91,7 +88,6 @@ class VoiceServerUpdate(Event):
 
 
 @event("VOICE_CHANNEL_STATUS_UPDATE", intent=Intent.GUILDS, to="channel")
-@wire_name("VoiceChannelStatusUpdate")
 class VoiceChannelStatusUpdate(Event):
     """A voice channel's status text changed."""
 
@@ -107,7 +103,6 @@ class VoiceChannelStatusUpdate(Event):
 
 
 @event("VOICE_CHANNEL_START_TIME_UPDATE", intent=Intent.GUILDS, to="channel")
-@wire_name("VoiceChannelStartTimeUpdate")
 class VoiceChannelStartTimeUpdate(Event):
     """The first user joined a voice channel, or the last one left it."""
 
@@ -130,7 +125,6 @@ class VoiceChannelStartTimeUpdate(Event):
 
 
 @event("STAGE_INSTANCE_CREATE", intent=Intent.GUILDS, to="channel")
-@wire_name("StageInstanceCreate")
 class StageInstanceCreate(Event):
     """A stage started."""
 
@@ -145,13 +139,11 @@ class StageInstanceCreate(Event):
 
 
 @event("STAGE_INSTANCE_UPDATE", intent=Intent.GUILDS, to="channel")
-@wire_name("StageInstanceUpdate")
 class StageInstanceUpdate(StageInstanceCreate):
     """A stage's topic changed."""
 
 
 @event("STAGE_INSTANCE_DELETE", intent=Intent.GUILDS, to="channel")
-@wire_name("StageInstanceDelete")
 class StageInstanceDelete(StageInstanceCreate):
     """A stage ended."""
 
@@ -168,7 +160,6 @@ class _CallEvent(Event):
 
 
 @event("CALL_UPDATE", intent=USERS_ONLY_INTENT, to="channel")
-@wire_name("CallUpdate")
 class CallUpdate(_CallEvent):
     """The users that a call rings changed. Hearth adds `missed`: those who never reacted."""
 
@@ -186,7 +177,6 @@ class CallUpdate(_CallEvent):
 
 
 @event("CALL_CREATE", intent=USERS_ONLY_INTENT, to="channel")
-@wire_name("CallCreate")
 class CallCreate(CallUpdate):
     """A call started."""
 
@@ -198,7 +188,6 @@ class CallCreate(CallUpdate):
 
 
 @event("CALL_DELETE", intent=USERS_ONLY_INTENT, to="channel")
-@wire_name("CallDelete")
 class CallDelete(_CallEvent):
     """A call ended."""
 
@@ -210,7 +199,6 @@ class CallDelete(_CallEvent):
 
 
 @event("GUILD_SOUNDBOARD_SOUND_CREATE", intent=Intent.GUILD_EXPRESSIONS)
-@wire_name("SoundCreated")
 class SoundCreated(Event):
     """A sound was added to the guild's soundboard."""
 
@@ -221,13 +209,11 @@ class SoundCreated(Event):
 
 
 @event("GUILD_SOUNDBOARD_SOUND_UPDATE", intent=Intent.GUILD_EXPRESSIONS)
-@wire_name("SoundUpdated")
 class SoundUpdated(SoundCreated):
     """A sound's name, volume or emoji changed."""
 
 
 @event("GUILD_SOUNDBOARD_SOUND_DELETE", intent=Intent.GUILD_EXPRESSIONS)
-@wire_name("SoundDeleted")
 class SoundDeleted(SoundCreated):
     """A sound was deleted."""
 
@@ -236,7 +222,6 @@ class SoundDeleted(SoundCreated):
 
 
 @event("VOICE_CHANNEL_EFFECT_SEND", intent=Intent.GUILD_VOICE_STATES, to="channel")
-@wire_name("SoundPlayed")
 class SoundPlayed(Event):
     """A user played a sound. The clients that are in the voice channel play its file."""
 

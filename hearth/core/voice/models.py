@@ -10,12 +10,10 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 from hearth.core.guilds.members import Member, MemberObject, member_object
 from hearth.core.serialization import Snowflake, timestamp
 from hearth.core.users.models import User
-from hearth.core.wire_names import wire_name
 
 # Stored in memory
 
 
-@wire_name("VoiceState")
 class VoiceState(Struct, frozen=True, gc=False, kw_only=True):
     """A user's voice state. There is at most one per guild or DM (`home_id`).
 
@@ -43,7 +41,6 @@ class VoiceState(Struct, frozen=True, gc=False, kw_only=True):
     """In a cluster, the ID of the node that hosts the room, once assigned."""
 
 
-@wire_name("VoiceChannel")
 class VoiceChannel(Struct, frozen=True, gc=False, kw_only=True):
     """An occupied voice channel: its start time in epoch seconds, and its status text."""
 
@@ -52,7 +49,6 @@ class VoiceChannel(Struct, frozen=True, gc=False, kw_only=True):
     status: str | None = None
 
 
-@wire_name("StageInstance")
 class StageInstance(Struct, frozen=True, gc=False, kw_only=True):
     """A live stage."""
 
@@ -65,7 +61,6 @@ class StageInstance(Struct, frozen=True, gc=False, kw_only=True):
     event_id: int | None = None
 
 
-@wire_name("Call")
 class Call(Struct, frozen=True, gc=False, kw_only=True):
     """A call in a DM: its message, the users who are called, and those who joined."""
 

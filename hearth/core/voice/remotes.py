@@ -5,7 +5,6 @@ from typing import Annotated, Literal
 from msgspec import Meta, Struct
 
 from hearth.core.guilds.display_names import name_limits
-from hearth.core.wire_names import wire_name
 
 RemoteAction = Literal[
     "press", "release", "mute", "unmute", "toggle_mute", "deafen", "undeafen", "toggle_deafen",
@@ -13,7 +12,6 @@ RemoteAction = Literal[
 ]  # fmt: skip
 
 
-@wire_name("VoiceRemote")
 class VoiceRemote(Struct, frozen=True, gc=False, kw_only=True):
     """A remote for the login whose token hash is `login`.
 

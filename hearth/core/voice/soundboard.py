@@ -7,7 +7,6 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 from hearth.core.guilds.display_names import name_limits
 from hearth.core.serialization import Snowflake
 from hearth.core.users.models import User, UserObject, user_json
-from hearth.core.wire_names import wire_name
 
 MAX_SOUND_BYTES = 512 << 10
 
@@ -20,7 +19,6 @@ FULL_VOLUME = 1_000_000
 """The stored form of the volume 1."""
 
 
-@wire_name("Sound")
 class Sound(Struct, frozen=True, gc=False, kw_only=True):
     """A sound of a guild, or with `guild_id` 0 a default sound. `user_id` created it."""
 

@@ -3,11 +3,9 @@
 from typing import Any
 
 from hearth.core.events.base import Event, EventContext, Intent, event, guild_id_field
-from hearth.core.wire_names import wire_name
 
 
 @event("WEBHOOKS_UPDATE", intent=Intent.GUILD_WEBHOOKS, to="channel")
-@wire_name("WebhooksUpdate")
 class WebhooksUpdate(Event):
     """A webhook of a channel was created, changed or deleted."""
 

@@ -11,14 +11,12 @@ from hearth.core.messages.models import FieldsWithPoll, MessageCreateForm
 from hearth.core.serialization import Snowflake
 from hearth.core.threads.forums import AppliedTags
 from hearth.core.users.models import UserObject
-from hearth.core.wire_names import wire_name
 
 MAX_WEBHOOKS_PER_CHANNEL, MAX_WEBHOOKS_PER_GUILD = 15, 1000
 
 MAX_NAME_LENGTH = 80
 
 
-@wire_name("Webhook")
 class Webhook(Struct, frozen=True, gc=False, kw_only=True):
     """A secret URL that posts to a channel, created by `user_id`.
 
@@ -66,7 +64,6 @@ class Webhook(Struct, frozen=True, gc=False, kw_only=True):
         return 1 if self.source_channel_id is None else 2
 
 
-@wire_name("WebhookUse")
 class WebhookUse(Struct, frozen=True, gc=False, kw_only=True):
     """The time at which a webhook last posted or changed a message."""
 
@@ -148,7 +145,6 @@ class WebhookCreate(Struct, kw_only=True):
     avatar: str | None = None
 
 
-@wire_name("WebhookLook")
 class WebhookProfilePatch(Struct, kw_only=True):
     """Body of update_webhook_by_token."""
 

@@ -14,7 +14,6 @@ from msgspec import NODEFAULT, UNSET, Meta, Raw, Struct, UnsetType, to_builtins
 from msgspec.structs import fields
 
 from hearth.core.ids import MAX_ID
-from hearth.core.wire_names import get_wire_name
 
 Json = dict[str, Any]
 
@@ -117,9 +116,9 @@ class SchemaBuilder:
 
     def _name(self, struct: type[Struct]) -> str:
         """Return the Struct's schema name, which must be unique."""
-        name = get_wire_name(struct)
+        name = struct.__name__
         if (other := self.structs.setdefault(name, struct)) is not struct:
-            raise TypeError(f"{struct} and {other} share a schema name; give one a @wire_name")
+            raise TypeError(f"{struct} and {other} share a schema name; rename one")
         return name
 
     def _field(self, field: Any, form: bool) -> Json:

@@ -1,6 +1,6 @@
 """Adds side effects to every commit that ends a membership, or bans or demotes a user.
 
-`GuildScope.commit` calls this, so it covers leaves, kicks, bans, prunes and undos alike.
+This is a commit rule, so it covers leaves, kicks, bans, prunes and undos alike.
 """
 
 from collections.abc import Sequence, Set

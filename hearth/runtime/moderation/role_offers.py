@@ -65,7 +65,7 @@ async def give_auto_role_on_release(
 ) -> tuple[Sequence[Entity], Sequence[Event]]:
     """Return a commit's entities and events, with the role for the members whom it lets in.
 
-    `GuildScope.commit` calls this, so it covers every way out of the rules and the raid queue.
+    This is a commit rule, so it covers every way out of the rules and the raid queue.
     """
     if before.guild is None or before.guild.auto_role is None:
         return save, events
@@ -97,7 +97,7 @@ def stale_reaction_steps(
 ) -> list[Step]:
     """Return the steps that remove the reactions for the roles that members lose in a commit.
 
-    The next click would otherwise only take back the reaction. `GuildScope.commit` calls this.
+    The next click would otherwise only take back the reaction.
     `picked_on` is the ID of the call's message, whose menu a pick updates by itself.
     """
     if not before.role_menus:

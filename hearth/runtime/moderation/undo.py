@@ -1,6 +1,6 @@
 """Records moderators' commits so that they can be undone.
 
-`GuildScope.commit` calls this for every commit with an audit entry, so no operation can forget to.
+A commit rule calls this for every commit with an audit entry, so no operation can forget to.
 """
 
 from collections import defaultdict
@@ -92,7 +92,7 @@ async def record_commit(
 async def _record_deletion(
     runtime: Runtime, action: ModeratorAction, deleted: RestorableObject
 ) -> list[Entity]:
-    """Return the rows that bring an object back, with its file. What the operator deletes stays."""
+    """Return the rows that bring an object back, with its file. An operator's deletion is final."""
     if action.user_id is None:
         return []
     match deleted:

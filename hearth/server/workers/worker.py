@@ -26,6 +26,7 @@ from hearth.net.workers.voice_relay import VOICE_SOCKET, LeaderVoiceRelay, encod
 from hearth.runtime.bus import MemoryBus
 from hearth.runtime.caches.read_states import FLUSH_DELAY_S, ReadStateBuffer
 from hearth.runtime.checked_clock import CheckedClock
+from hearth.runtime.commit_rules import apply_rules
 from hearth.runtime.periodic import run_periodically
 from hearth.runtime.runtime import Runtime
 from hearth.server.gifs import start_gifs
@@ -246,6 +247,7 @@ async def open_worker_runtime(
     stack.push_async_callback(run_optional, images.close)
     stack.push_async_callback(leader.tasks.close)  # They end before any store that they use.
     runtime = Runtime(
+        apply_rules=apply_rules,
         metadata=metadata,
         log=log,
         blobs=blobs,

@@ -21,7 +21,7 @@ export type Checks = [
   Fits<Server.AuthSessionObject, Client.AuthSession>,
   Fits<Server.ChannelObject, Client.Channel>,
   Fits<Server.ThreadObject, Client.Channel>,
-  Fits<Server.PrivateChannelObject, Client.Channel>,
+  Fits<Server.DmChannelObject, Client.Channel>,
   Fits<Server.EmojiObject, Client.Emoji>,
   Fits<Server.GuildObject, Omit<Client.Guild, GatewayFields>>,
   Fits<Server.InviteObject, Client.Invite>,

@@ -196,7 +196,7 @@ async def test_an_application_needs_no_bot_in_the_guild(guild_env: AppHarness) -
     )
     aggregate = await guild_env.leader.load_aggregate(GUILD)
     async with aggregate.call_state.lock:
-        await guild_env.leader.commit(aggregate, [added], [], [])
+        await guild_env.leader.commit(aggregate, save=[added])
     await guild_env.call("create_application_command", OTHER, slash("a"), application_id=OTHER)
     assert guild_env.take_events() == [CHANGED]
     create = "create_guild_application_command"

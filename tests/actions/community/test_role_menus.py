@@ -430,7 +430,7 @@ async def test_a_menu_needs_a_second_factor_if_the_guild_says_so(app: AppHarness
     aggregate = await app.leader.load_aggregate(GUILD)
     guild = replace((await app.snapshot()).required_guild, mfa_level=1)
     async with aggregate.call_state.lock:
-        await app.leader.commit(aggregate, [guild], (), ())
+        await app.leader.commit(aggregate, save=[guild])
     await app.expect_error(errors.MFA_NEEDED, "put_role_menu", CAT, menu.body(), **menu.at)
 
 

@@ -58,7 +58,7 @@ def _small_batches(monkeypatch):
 async def commit(app, *entities, store_only=()):
     aggregate = await app.leader.load_aggregate(GUILD)
     async with aggregate.call_state.lock:
-        await app.leader.commit(aggregate, entities, (), (), store_only)
+        await app.leader.commit(aggregate, save=entities, store_only=store_only)
 
 
 async def add_crowd(app, **fields):

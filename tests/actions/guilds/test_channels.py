@@ -166,7 +166,7 @@ async def test_a_channel_keeps_its_old_name_until_a_rename(app: AppHarness) -> N
     channel = (await app.snapshot()).channels[TEXT]
     old = replace(channel, name="Old Name")
     async with (await app.leader.load_aggregate(GUILD)).call_state.lock:
-        await app.leader.commit(await app.leader.load_aggregate(GUILD), [old], [], [])
+        await app.leader.commit(await app.leader.load_aggregate(GUILD), save=[old])
     same = {"name": "Old Name", "topic": "new"}
     assert (await app.call("update_channel", ANN, same, channel_id=TEXT))["name"] == "Old Name"
     body = {"name": "Old Names"}

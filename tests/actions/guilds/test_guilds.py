@@ -334,7 +334,7 @@ async def test_a_stopping_server_finishes_commits_and_rejects_later_ones(app: Ap
     aggregate = await app.leader.load_aggregate(GUILD)
     renamed = replace(aggregate.snapshot.required_guild, name="Last")
     async with aggregate.call_state.lock:
-        caller = asyncio.create_task(app.leader.commit(aggregate, [renamed], [], []))
+        caller = asyncio.create_task(app.leader.commit(aggregate, save=[renamed]))
         await asyncio.sleep(0)
         caller.cancel()
         assert await app.leader.end_commits(60)

@@ -66,10 +66,10 @@ async def change_something(app: AppHarness, random: Random) -> None:
         case "edit":
             edited = replace(member, nick=name, roles=random.choice([(), (MODS,)]))
             async with guild.call_state.lock:
-                await app.leader.commit(guild, [edited], (), ())
+                await app.leader.commit(guild, save=[edited])
         case "leave":
             async with guild.call_state.lock:
-                await app.leader.commit(guild, (), [member], ())
+                await app.leader.commit(guild, delete=[member])
         case "rename":
             home.publish(home.user_aggregate(user_id), [replace(user, global_name=name)])
         case "refresh":

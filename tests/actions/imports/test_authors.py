@@ -187,7 +187,7 @@ async def test_old_rights_follow_the_hierarchy(app: AppHarness) -> None:
     aggregate = await app.leader.load_aggregate(GUILD)
     async with aggregate.call_state.lock:
         cat = Member(guild_id=GUILD, user_id=CAT, joined_at_ms=3, roles=(admins.id,))
-        await app.leader.commit(aggregate, [admins, cat], [], [])
+        await app.leader.commit(aggregate, save=[admins, cat])
     body = {"name": "plans", "type": 12}
     thread = int((await app.call("create_thread", ANN, body, channel_id=HIDDEN))["id"])
     await app.call("update_channel", ANN, {"archived": True}, channel_id=thread)

@@ -270,7 +270,7 @@ async def test_the_bot_posts_in_the_old_community_only(
     await old.app.expect_error(UNKNOWN_CHANNEL, "steer_invitation", ANN, body, guild_id=GUILD)
     aggregate = await old.runtime.load_aggregate(GUILD)
     async with aggregate.call_state.lock:
-        await old.runtime.commit(aggregate, [news], [], [])
+        await old.runtime.commit(aggregate, save=[news])
     assert (await invitation(old, "forget_bot"))["bot_until"] is None
     assert await form_error_code(invitation(old, **body)) == "BOT_MISSING"
     assert await form_error_code(invitation(old, "set_bot", token="wrong")) == "BOT_UNKNOWN"

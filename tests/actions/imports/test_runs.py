@@ -393,7 +393,7 @@ async def test_nothing_of_a_deleted_community_is_in_its_next_import(move: Import
     aggregate = await move.runtime.load_aggregate(OLD)
     assert aggregate.snapshot is not None
     async with aggregate.call_state.lock:
-        await move.runtime.commit(aggregate, [], [aggregate.snapshot.required_guild], [])
+        await move.runtime.commit(aggregate, delete=[aggregate.snapshot.required_guild])
     await move.whole()
     assert await move.ids(TALK) == [old_id(number) for number in range(35)]
 

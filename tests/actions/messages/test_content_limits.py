@@ -89,7 +89,7 @@ async def test_unavailable_expressions_fill_free_slots(app: AppHarness) -> None:
     rows += [Sticker(id=id, tags="x", format_type=1, **shared) for id in (5, 6)]
     guild = await app.leader.load_aggregate(GUILD)
     async with guild.call_state.lock:
-        await app.leader.commit(guild, rows, [], [])
+        await app.leader.commit(guild, save=rows)
     set_limits(app, emojis=2, stickers=1)
     await app.run_job(apply_expression_limits)
     assert app.take_events() == ["GUILD_EMOJIS_UPDATE", "GUILD_STICKERS_UPDATE"]

@@ -278,7 +278,7 @@ class Scene:
                 aggregate = await app.leader.load_aggregate(GUILD)
                 held = replace(member, holds=rng.choice([0, Hold.RULES, Hold.QUEUE]))
                 async with aggregate.call_state.lock:
-                    await app.leader.commit(aggregate, [held], (), ())
+                    await app.leader.commit(aggregate, save=[held])
             case _ if who in (await app.snapshot()).members:
                 await app.call("delete_guild_member", ANN, guild_id=GUILD, user_id=who)
             case _:

@@ -289,13 +289,11 @@ async def emojis(app: AppHarness) -> None:
     async with aggregate.call_state.lock:
         await app.leader.commit(
             aggregate,
-            [
+            save=[
                 Emoji(id=OWN, guild_id=GUILD, name="own"),
                 Emoji(id=SECRET, guild_id=GUILD, name="secret", roles=(MODS,)),
                 Emoji(id=GONE, guild_id=GUILD, name="gone", available=False),
             ],
-            [],
-            [],
         )
     await asyncio.sleep(0)
     app.take_events()

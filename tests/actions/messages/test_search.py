@@ -322,7 +322,7 @@ async def test_search_works_with_many_channels(solo_app: AppHarness) -> None:
     )
     aggregate = await solo_app.leader.load_aggregate(GUILD)
     async with aggregate.call_state.lock:
-        await solo_app.leader.commit(aggregate, [*many, dark], [], [])
+        await solo_app.leader.commit(aggregate, save=[*many, dark])
     ids = [await say(solo_app, ANN, "hey", channel.id) for channel in (*many, dark)]
     opened = await solo_app.call("create_dm", ANN, {"recipient_id": str(BOB)})
     # Test a guild with most of all messages, and a private channel with most of them.

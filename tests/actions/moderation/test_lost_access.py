@@ -56,7 +56,7 @@ async def store(app: AppHarness, *, save: Any = (), delete: Any = ()) -> None:
     """Change the guild without the consequences, to get the state that an upgrade leaves."""
     aggregate = await app.leader.load_aggregate(GUILD)
     async with aggregate.call_state.lock:
-        await app.leader.commit(aggregate, save, delete, ())
+        await app.leader.commit(aggregate, save=save, delete=delete)
 
 
 async def succeeds(app: AppHarness, name: str, who: int, body: Any = None, **params: Any) -> bool:

@@ -174,7 +174,7 @@ async def test_leftover_access_ends_when_a_former_member_rejoins(app: AppHarness
     await let_bob_in(app)
     aggregate, bob = await app.leader.load_aggregate(GUILD), (await app.snapshot()).members[BOB]
     async with aggregate.call_state.lock:  # As older versions removed a member.
-        await app.leader.commit(aggregate, (), [bob], ())
+        await app.leader.commit(aggregate, delete=[bob])
     await app.call("accept_invite", BOB, code=await create_invite(app))
     assert (await access(app)).allow == 0
 

@@ -368,7 +368,7 @@ async def test_a_kicked_bot_takes_its_hidden_webhooks_along(solo_app: AppHarness
     aggregate = await app.leader.load_aggregate(GUILD)
     async with aggregate.call_state.lock:
         save = [replace(webhook, application_id=application.id), replace(member, user_id=bot_id)]
-        await app.leader.commit(aggregate, save, [], [])
+        await app.leader.commit(aggregate, save=save)
     await app.call("delete_channel", CAT, channel_id=TEXT)
     assert len(await directory.list_hidden_webhooks(GUILD)) == 1
     await app.call("delete_guild_member", ANN, user_id=bot_id, **GUILD_PARAMS)

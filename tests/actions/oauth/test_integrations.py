@@ -196,7 +196,7 @@ async def test_a_role_that_an_earlier_version_kept_gives_nothing(app: AppHarness
     )
     aggregate = await app.leader.load_aggregate(GUILD)
     async with aggregate.call_state.lock:
-        await app.leader.commit(aggregate, [old], [], [])
+        await app.leader.commit(aggregate, save=[old])
     await authorize(app, ANN, authorize_params("bot"), guild_id=GUILD)
     role = await role_of_bot(app)
     assert role is not None

@@ -90,7 +90,7 @@ async def set_overwrite(app, channel_id, id, *, allow=0, deny=0):
 async def commit(app, *, save=(), delete=()):
     aggregate = await app.leader.load_aggregate(GUILD)
     async with aggregate.call_state.lock:
-        await app.leader.commit(aggregate, save, delete, ())
+        await app.leader.commit(aggregate, save=save, delete=delete)
 
 
 async def private_thread(app):

@@ -167,6 +167,4 @@ async def test_a_replica_equals_the_data_of_its_owner(app: AppHarness):
 async def test_a_commit_without_the_lock_raises(app: AppHarness):
     aggregate = await app.leader.load_aggregate(GUILD)
     with pytest.raises(RuntimeError):
-        await app.leader.commit(
-            aggregate, [Member(guild_id=GUILD, user_id=9, joined_at_ms=1)], [], []
-        )
+        await app.leader.commit(aggregate, save=[Member(guild_id=GUILD, user_id=9, joined_at_ms=1)])

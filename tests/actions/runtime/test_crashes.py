@@ -418,7 +418,7 @@ async def test_an_interrupted_prune(app: AppHarness, later: str) -> None:
     elif later == "moderator left":
         aggregate = await app.leader.load_aggregate(GUILD)
         async with aggregate.call_state.lock:
-            await app.leader.commit(aggregate, [], [aggregate.snapshot.members[ANN]], [])
+            await app.leader.commit(aggregate, delete=[aggregate.snapshot.members[ANN]])
     await restart(app)
     assert (left in (await app.snapshot()).members) == (later != "nothing")
     (entry,) = await app.leader.metadata.audit_entries(GUILD, 1)
@@ -549,7 +549,7 @@ async def make_temporary(app: AppHarness, user_id: int) -> None:
     member = replace((await app.snapshot()).members[user_id], temporary=True)
     aggregate = await app.leader.load_aggregate(GUILD)
     async with aggregate.call_state.lock:
-        await app.leader.commit(aggregate, [member], [], [])
+        await app.leader.commit(aggregate, save=[member])
 
 
 @pytest.mark.parametrize("does_leader_die", [False, True])

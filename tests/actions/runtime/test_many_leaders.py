@@ -63,7 +63,7 @@ async def test_only_the_current_aggregate_of_its_leader_can_change(app: AppHarne
             await runtime.append(aggregate, LogEntry(EntryKind.DELETE, TEXT, 1))
         async with aggregate.call_state.lock:
             with pytest.raises(NotLeaderError) as caught:
-                await runtime.commit(aggregate, [], [], [])
+                await runtime.commit(aggregate)
         assert (caught.value.error.status, caught.value.headers) == (503, {"Retry-After": "1"})
         runtime.partitions.rejected_writes = 0
 
@@ -140,7 +140,7 @@ async def test_posts_reactions_and_logins_involve_one_leader(app: AppHarness) ->
     assert app.cluster is not None
     guild, wave = app.leader.aggregates[GUILD], Emoji(id=77, guild_id=GUILD, name="wave")
     async with guild.call_state.lock:
-        await app.leader.commit(guild, [wave], [], [])
+        await app.leader.commit(guild, save=[wave])
     dm = int((await app.call("create_dm", ANN, {"recipient_id": BOB}))["id"])
     await register(app, "dan")
     dan = await app.entry.metadata.user_by_name("dan")

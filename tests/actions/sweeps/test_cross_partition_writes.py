@@ -33,7 +33,7 @@ send_voice_remote_signal set_voice_remote_activity start_my_sso start_sso_login 
 approve_login_code check_login_code claim_login_code login_with_code create_recovery_key
 register_with_passkey start_passkey_signup
 """
-"""Operations whose sample is rejected. Their `On a crash` comments classify their steps."""
+"""Operations whose sample is rejected."""
 
 
 @pytest.mark.slow

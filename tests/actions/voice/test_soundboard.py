@@ -34,7 +34,7 @@ async def put(app: AppHarness, guild_id: int, *ids: int) -> None:
     aggregate = await app.leader_of(guild_id).load_aggregate(guild_id)
     sounds = [Sound(id=id, guild_id=guild_id, name="honk", volume_ppm=250_000) for id in ids]
     async with aggregate.call_state.lock:
-        await app.leader_of(guild_id).commit(aggregate, sounds, [], [])
+        await app.leader_of(guild_id).commit(aggregate, save=sounds)
     await app.call("get_guild", BOB, guild_id=guild_id)
     app.take_events()
 

@@ -136,7 +136,7 @@ async def join(crowd: Crowd) -> None:
     guild = await crowd.env.runtime.load_aggregate(OTHER_GUILD_ID)
     async with guild.call_state.lock:
         member = Member(guild_id=OTHER_GUILD_ID, user_id=DAN, joined_at_ms=1)
-        await crowd.env.runtime.commit(guild, [member], [], [])
+        await crowd.env.runtime.commit(guild, save=[member])
     await crowd.env.settle()
     await crowd.post(OTHER_GUILD_ID + 1)
 

@@ -265,7 +265,7 @@ async def test_a_session_is_saved_with_the_guild_that_its_user_joined_last(tmp_p
     gateway_env.gateway.hub.load_guilds = load_slowly
     async with guild.call_state.lock:
         member = Member(guild_id=GUILD_ID, user_id=BOB, joined_at_ms=1)
-        await gateway_env.runtime.commit(guild, [member], [], [])
+        await gateway_env.runtime.commit(guild, save=[member])
     anew = await restart(gateway_env, tmp_path / "sessions")
     assert "GUILD_CREATE" in (await anew.resume(token, session.id, session.sent)).names()
     await anew.close()

@@ -164,7 +164,7 @@ async def test_a_replica_for_reads_stays_for_a_member_who_joins_later(
     await wait_until(lambda: chat.id in worker.runtime.aggregates)
     aggregate = await group.runtime.load_aggregate(chat.id)
     async with aggregate.call_state.lock:
-        await group.runtime.commit(aggregate, [bob], (), ())
+        await group.runtime.commit(aggregate, save=[bob])
     await group.say("first", chat.id)
     await next_event(client, "MESSAGE_CREATE")
     group.gateway_env.clock.seconds += IDLE_TTL_S + 1

@@ -186,7 +186,7 @@ async def test_a_token_change_next_to_the_barrier_holds(
             moved = await run_barrier(barrier) if when == "after" else b""
             user = group.runtime.user_aggregate(BOB)
             async with user.call_state.lock:
-                await group.runtime.commit(user, [], [token_of(BOB)], events)
+                await group.runtime.commit(user, delete=[token_of(BOB)], events=events)
             await new.line.unready_reason()  # The answer follows all commits.
             return moved or await run_barrier(barrier)
 
@@ -215,7 +215,7 @@ async def test_a_session_moves_with_a_guild_that_its_user_has_just_joined(
             guild = await group.runtime.load_aggregate(OTHER_GUILD_ID)
             async with guild.call_state.lock:
                 member = Member(guild_id=OTHER_GUILD_ID, user_id=BOB, joined_at_ms=1)
-                await group.runtime.commit(guild, [member], [], [])
+                await group.runtime.commit(guild, save=[member])
             await new.line.unready_reason()  # The answer follows all commits.
             asyncio.get_running_loop().call_later(0 if is_loaded else 0.1, may_load.set)
             await wait_until(lambda: not is_loaded or session.cohort(OTHER_GUILD_ID))

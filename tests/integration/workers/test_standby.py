@@ -93,7 +93,7 @@ class Reload:
         await runtime.load_users([NEWCOMER])
         async with aggregate.call_state.lock:
             await runtime.commit(
-                aggregate, [Member(guild_id=GUILD_ID, user_id=NEWCOMER, joined_at_ms=1)], [], []
+                aggregate, save=[Member(guild_id=GUILD_ID, user_id=NEWCOMER, joined_at_ms=1)]
             )
 
     async def post(self):

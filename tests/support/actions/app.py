@@ -33,6 +33,7 @@ from hearth.net.cluster.remote_log import RemoteLog
 from hearth.net.workers.connection import FrameKind
 from hearth.net.workers.log_reads import handle_log_read
 from hearth.runtime.bus import MemoryBus
+from hearth.runtime.commit_rules import apply_rules
 from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.settings import RuntimeSettings
@@ -182,6 +183,7 @@ class AppHarness:
         }
         if runtimes == 1:
             server = Runtime(
+                apply_rules=apply_rules,
                 **extra,
                 log=MemoryLog(wall=clock.wall),
                 bus=MemoryBus(),
@@ -347,7 +349,7 @@ class AppHarness:
         aggregate = await self.leader.load_aggregate(GUILD)
         async with aggregate.call_state.lock:
             member = Member(guild_id=GUILD, user_id=user_id, joined_at_ms=1)
-            await self.leader.commit(aggregate, [member], (), ())
+            await self.leader.commit(aggregate, save=[member])
 
     async def snapshot(self) -> Snapshot:
         """Return the guild as the entry process sees it, after comparing it with the leader's."""

@@ -24,7 +24,7 @@ async def add_bots(app: AppHarness) -> None:
     aggregate = await app.leader.load_aggregate(GUILD)
     async with aggregate.call_state.lock:
         await app.leader.commit(
-            aggregate, [Member(guild_id=GUILD, user_id=BOT, joined_at_ms=4)], [], []
+            aggregate, save=[Member(guild_id=GUILD, user_id=BOT, joined_at_ms=4)]
         )
     app.take_events()
 

@@ -9,4 +9,4 @@ async def add_default_channel(app: AppHarness) -> None:
     aggregate = await app.leader.load_aggregate(GUILD)
     async with aggregate.call_state.lock:
         general = Channel(id=GUILD, guild_id=GUILD, type=0, name="general")
-        await app.leader.commit(aggregate, [general], (), ())
+        await app.leader.commit(aggregate, save=[general])

@@ -58,7 +58,7 @@ class Scene(Tenant):
         """Change the guild without any checks."""
         aggregate = await self.aggregate()
         async with aggregate.call_state.lock:
-            await self.runtime.commit(aggregate, entities, (), ())
+            await self.runtime.commit(aggregate, save=entities)
 
     def locate(self, target: str) -> tuple[Any, str]:
         """Return the owner and name of "module:name" in `hearth.actions`, or a runtime's "a.b"."""

@@ -42,7 +42,7 @@ async def add_old_members(app: AppHarness, ages_ms: list[int]) -> list[int]:
     ]
     aggregate = await app.leader.load_aggregate(GUILD)
     async with aggregate.call_state.lock:
-        await app.leader.commit(aggregate, members, [], [])
+        await app.leader.commit(aggregate, save=members)
     await asyncio.sleep(0)
     return ids
 

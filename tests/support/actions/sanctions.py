@@ -19,7 +19,7 @@ async def set_member(app: AppHarness, user_id: int, **fields: Any) -> None:
     assert aggregate.snapshot is not None
     async with aggregate.call_state.lock:
         await app.leader.commit(
-            aggregate, [replace(aggregate.snapshot.members[user_id], **fields)], (), ()
+            aggregate, save=[replace(aggregate.snapshot.members[user_id], **fields)]
         )
 
 

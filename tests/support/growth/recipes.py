@@ -55,7 +55,7 @@ async def moderator(tenant: Tenant) -> int:
     )
     aggregate = await runtime.load_aggregate(guild_id)
     async with aggregate.call_state.lock:
-        await runtime.commit(aggregate, [role], (), ())
+        await runtime.commit(aggregate, save=[role])
     await tenant.call("join_guild", {"user": "{user}"}, **IN_GUILD)
     await tenant.call("add_guild_member_role", by="owner", user_id="{user}", role_id=str(role.id))
     return await tenant.id("user")

@@ -33,6 +33,7 @@ from hearth.net.cluster.leader_service import LeaderService
 from hearth.net.cluster.protocol import ProcessIdentity
 from hearth.net.cluster.remote_broker import BrokerService, RemoteBroker
 from hearth.net.gateway.connection import Gateway
+from hearth.runtime.commit_rules import apply_rules
 from hearth.runtime.follow_ups import drain_outbox
 from hearth.runtime.handover import release_partitions
 from hearth.runtime.partitions import LedPartitions
@@ -139,7 +140,7 @@ class _Process(Discovery):
     def create_runtime(self, **parts: Any) -> None:
         for name in "metadata", "blobs", "images", "clock", "settings":
             parts[name] = getattr(self.cluster.env.runtime, name)
-        self.runtime = Runtime(ids=SnowflakeGenerator(self.id), **parts)
+        self.runtime = Runtime(apply_rules=apply_rules, ids=SnowflakeGenerator(self.id), **parts)
         self.gateway = Gateway(self.runtime, scale=1000.0)
 
     async def call(self, name: str, caller: Any, body: Any = None, **params: Any) -> Any:

@@ -20,6 +20,7 @@ from hearth.net.workers.leader import Leader, LeaderBus, LeaderInfo
 from hearth.net.workers.resync import ReplicaSync
 from hearth.net.workers.session_transfer import SessionTransfers
 from hearth.runtime.bus import MemoryBus
+from hearth.runtime.commit_rules import apply_rules
 from hearth.runtime.preload import Preload
 from hearth.runtime.runtime import Runtime
 from hearth.store.messages.log import LmdbLog
@@ -128,7 +129,15 @@ class InProcessMachine:
         shared = ("metadata", "blobs", "images", "clock", "settings")
         extra = {name: getattr(self.gateway_env.runtime, name) for name in shared}
         ids = SnowflakeGenerator(self.epoch)
-        return Runtime(log=log, bus=bus, placement=placement, ids=ids, tasks=tasks, **extra)
+        return Runtime(
+            apply_rules=apply_rules,
+            log=log,
+            bus=bus,
+            placement=placement,
+            ids=ids,
+            tasks=tasks,
+            **extra,
+        )
 
     async def replace_leader(self, migrations: int = 1, preload: Preload | None = None) -> None:
         """Stop the leader and start a new one, on which `gateway_env.call` then runs."""

@@ -25,6 +25,7 @@ from hearth.net.gateway.connection import Gateway, GatewayConnection
 from hearth.net.gateway.session import Session
 from hearth.net.gateway.websocket.codec import PACKED
 from hearth.runtime.bus import MemoryBus
+from hearth.runtime.commit_rules import apply_rules
 from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.settings import RuntimeSettings
@@ -218,6 +219,7 @@ class GatewayEnv:
         }
         self.runtimes = [
             Runtime(
+                apply_rules=apply_rules,
                 **extra,
                 placement=LocalPlacement(),
                 ids=SnowflakeGenerator(0),
@@ -228,6 +230,7 @@ class GatewayEnv:
             placement = RemotePlacement(self.runtimes[0])
             self.runtimes.append(
                 Runtime(
+                    apply_rules=apply_rules,
                     **extra,
                     placement=placement,
                     ids=SnowflakeGenerator(1),

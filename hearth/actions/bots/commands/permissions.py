@@ -75,7 +75,7 @@ async def get_guild_application_command_permissions(
     GUILD_PATH + COMMAND_SUFFIX + "/permissions",
     oauth=OAUTH_SCOPE,
     needs=P.MANAGE_GUILD | P.MANAGE_ROLES,
-    commits=True,
+    lock="call",
 )
 async def set_guild_application_command_permissions(
     scope: CommandManagerScope, application_id: int, command_id: int, body: PermissionsPut

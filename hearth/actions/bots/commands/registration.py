@@ -41,7 +41,6 @@ from hearth.core.ports.errors import ConflictError
 from hearth.core.rate_limits import Rate
 from hearth.core.serialization import MAX_PROBLEMS
 from hearth.core.validation import FormProblem
-from hearth.runtime.follow_ups import follow_up
 from hearth.runtime.outbox import Step
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildScope, Params
@@ -95,7 +94,7 @@ async def get_application_command(
     return command_object(await _get_command(scope, command_id))
 
 
-@operation("POST", GLOBAL_PATH, oauth=OAUTH_SCOPE, commits=True, creates=True)
+@operation("POST", GLOBAL_PATH, oauth=OAUTH_SCOPE, lock="call", creates=True)
 async def create_application_command(
     scope: ApplicationScope, application_id: int, body: CommandCreate
 ) -> CommandObject:
@@ -104,7 +103,7 @@ async def create_application_command(
 
 
 @operation(
-    "PUT", GLOBAL_PATH, oauth=OAUTH_SCOPE, commits=True, rate=BULK_RATE, body_bytes=MAX_BULK_BYTES
+    "PUT", GLOBAL_PATH, oauth=OAUTH_SCOPE, lock="call", rate=BULK_RATE, body_bytes=MAX_BULK_BYTES
 )
 async def bulk_set_application_commands(
     scope: ApplicationScope, application_id: int, body: CommandList | None
@@ -113,7 +112,7 @@ async def bulk_set_application_commands(
     return await _overwrite(scope, body or ())
 
 
-@operation("PATCH", GLOBAL_PATH + COMMAND_SUFFIX, oauth=OAUTH_SCOPE, commits=True)
+@operation("PATCH", GLOBAL_PATH + COMMAND_SUFFIX, oauth=OAUTH_SCOPE, lock="call")
 async def update_application_command(
     scope: ApplicationScope, application_id: int, command_id: int, body: CommandPatch
 ) -> CommandObject:
@@ -121,7 +120,7 @@ async def update_application_command(
     return await _update(scope, command_id, body)
 
 
-@operation("DELETE", GLOBAL_PATH + COMMAND_SUFFIX, oauth=OAUTH_SCOPE, commits=True)
+@operation("DELETE", GLOBAL_PATH + COMMAND_SUFFIX, oauth=OAUTH_SCOPE, lock="call")
 async def delete_application_command(
     scope: ApplicationScope, application_id: int, command_id: int
 ) -> None:
@@ -148,7 +147,7 @@ async def get_guild_application_command(
     return command_object(await _get_command(scope, command_id))
 
 
-@operation("POST", GUILD_PATH, oauth=OAUTH_SCOPE, commits=True, creates=True)
+@operation("POST", GUILD_PATH, oauth=OAUTH_SCOPE, lock="call", creates=True)
 async def create_guild_application_command(
     scope: GuildApplicationScope, application_id: int, body: CommandCreate
 ) -> CommandObject:
@@ -157,7 +156,7 @@ async def create_guild_application_command(
 
 
 @operation(
-    "PUT", GUILD_PATH, oauth=OAUTH_SCOPE, commits=True, rate=BULK_RATE, body_bytes=MAX_BULK_BYTES
+    "PUT", GUILD_PATH, oauth=OAUTH_SCOPE, lock="call", rate=BULK_RATE, body_bytes=MAX_BULK_BYTES
 )
 async def bulk_set_guild_application_commands(
     scope: GuildApplicationScope, application_id: int, body: CommandList | None
@@ -166,7 +165,7 @@ async def bulk_set_guild_application_commands(
     return await _overwrite(scope, body or ())
 
 
-@operation("PATCH", GUILD_PATH + COMMAND_SUFFIX, oauth=OAUTH_SCOPE, commits=True)
+@operation("PATCH", GUILD_PATH + COMMAND_SUFFIX, oauth=OAUTH_SCOPE, lock="call")
 async def update_guild_application_command(
     scope: GuildApplicationScope, application_id: int, command_id: int, body: CommandPatch
 ) -> CommandObject:
@@ -174,7 +173,7 @@ async def update_guild_application_command(
     return await _update(scope, command_id, body)
 
 
-@operation("DELETE", GUILD_PATH + COMMAND_SUFFIX, oauth=OAUTH_SCOPE, commits=True)
+@operation("DELETE", GUILD_PATH + COMMAND_SUFFIX, oauth=OAUTH_SCOPE, lock="call")
 async def delete_guild_application_command(
     scope: GuildApplicationScope, application_id: int, command_id: int
 ) -> None:
@@ -182,7 +181,7 @@ async def delete_guild_application_command(
     await _commit(scope, [], [await _get_command(scope, command_id)])
 
 
-@operation(name="announce_commands")
+@operation()
 async def announce_commands(scope: GuildScope) -> None:
     """Notify a guild's members that one of its bots changed its global commands."""
     scope.publish([CommandIndexUpdate()])
@@ -334,9 +333,10 @@ async def _commit(
     runtime, application = scope.runtime, scope.application
     events = [CommandIndexUpdate()] if scope.has_snapshot else []
     guild_ids = [] if events else await runtime.metadata.list_installed_guild_ids(application)
-    steps = (Step("announce_commands", {"guild_id": guild_id}) for guild_id in guild_ids)
+    steps = [Step("announce_commands", {"guild_id": guild_id}) for guild_id in guild_ids]
     try:
-        async with follow_up(scope, *steps) as entries:
-            await runtime.commit(scope.aggregate, [], delete, events, [*save, *entries])
+        await runtime.commit(
+            scope.aggregate, delete=delete, events=events, store_only=save, then=steps
+        )
     except ConflictError:  # Applications are deleted under the owner's aggregate lock.
         raise ApiError(UNKNOWN_APPLICATION) from None

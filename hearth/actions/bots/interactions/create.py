@@ -123,7 +123,6 @@ def _is_submission(params: Params, body: object) -> bool:
     return not isinstance(body, AutocompleteRequest)
 
 
-# On a crash: the callee makes the whole change.
 @operation(
     "POST",
     "/interactions",
@@ -143,7 +142,7 @@ async def create_interaction(scope: InteractionCreateScope, body: AnyInteraction
     )
 
 
-@operation(name="start_interaction", rate=RATE)
+@operation(rate=RATE)
 async def start_interaction(scope: MessageScope, body: AnyInteractionRequest) -> None:
     """Validate an interaction in its channel's aggregate, and send it to the bot."""
     runtime = scope.runtime

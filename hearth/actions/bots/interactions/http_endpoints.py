@@ -99,7 +99,6 @@ async def deliver_to_endpoint(
         fail_interaction(runtime, pending, *failure)
 
 
-# On a crash: the callee makes the whole change.
 async def _run_callback(
     runtime: Runtime, pending: PendingInteraction, token: str, response: EndpointResponse
 ) -> None:

@@ -23,7 +23,6 @@ class ArchiveLinkQuery(Struct):
     references: list[tuple[int, int]]
 
 
-# On a crash: the step only reads.
 async def load_links(runtime: Runtime, references: Iterable[Reference]) -> dict[str, PageLink]:
     """Return the pages of the public ones among `references`, in any guild, by `Reference.key`."""
     wanted = [*dict.fromkeys(references)][:MAX_REFERENCES]
@@ -45,7 +44,7 @@ async def load_links(runtime: Runtime, references: Iterable[Reference]) -> dict[
     return links
 
 
-@operation(name="find_archive_links")
+@operation()
 async def find_archive_links(scope: ArchiveScope, body: ArchiveLinkQuery) -> dict[str, PageLink]:
     """Return the pages for references to this channel, its public messages and their files."""
     channel, path = scope.channel, f"/archive/{scope.channel.id}"

@@ -31,14 +31,14 @@ CURSOR_TTL_S = 86_400
 """How long sitemap cursors are reused. An undo or import can add announcements between them."""
 
 
-@operation(name="list_archive_guilds", any_leader=True)
+@operation(runs_on="any_leader")
 async def list_archive_guilds(scope: SystemScope) -> list[int]:
     """Return the guilds that may have public channels."""
     runtime = scope.runtime
     return await runtime.metadata.publishing_guild_ids() if runtime.settings.public_archive else []
 
 
-@operation(name="list_archive_channels")
+@operation()
 async def list_archive_channels(scope: GuildLeaderScope) -> list[ArchiveChannel]:
     """Return a guild's public channels."""
     snapshot = scope.aggregate.snapshot
@@ -52,7 +52,7 @@ async def list_archive_channels(scope: GuildLeaderScope) -> list[ArchiveChannel]
     ]
 
 
-@operation(name="list_archive_posts")
+@operation()
 async def list_archive_posts(scope: ArchiveScope, before: int) -> ArchivePostList:
     """Return a page of public posts."""
     firsts, cursor = await _scan_posts(scope, before, POST_SCAN_SIZE)
@@ -69,7 +69,7 @@ async def list_archive_posts(scope: ArchiveScope, before: int) -> ArchivePostLis
     )
 
 
-@operation(name="get_archive_post")
+@operation()
 async def get_archive_post(scope: ArchiveScope, post_id: int, after: int) -> ArchivePostPage:
     """Return a public post with a page of its public replies."""
     threads = await scope.runtime.metadata.archive_threads(scope.channel.id, [post_id])
@@ -93,7 +93,7 @@ async def get_archive_post(scope: ArchiveScope, post_id: int, after: int) -> Arc
     )
 
 
-@operation(name="get_archive_file")
+@operation()
 async def get_archive_file(
     scope: ArchiveScope, post_id: int, message_id: int, file_id: int
 ) -> Attachment:
@@ -107,7 +107,7 @@ async def get_archive_file(
     raise ApiError(UNKNOWN_CHANNEL)
 
 
-@operation(name="list_archive_sitemaps")
+@operation()
 async def list_archive_sitemaps(scope: ArchiveScope) -> list[int]:
     """Return the cursors of a channel's sitemaps. The first two can overlap."""
     runtime, channel_id, limit = scope.runtime, scope.channel.id, POSTS_PER_SITEMAP
@@ -128,7 +128,7 @@ async def list_archive_sitemaps(scope: ArchiveScope) -> list[int]:
         await throttle_since(started_at)
 
 
-@operation(name="get_archive_sitemap")
+@operation()
 async def get_archive_sitemap(scope: ArchiveScope, before: int) -> list[int]:
     """Return the IDs of one sitemap's public posts."""
     firsts, _ = await _scan_posts(scope, before, POSTS_PER_SITEMAP)

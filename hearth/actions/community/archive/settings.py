@@ -19,7 +19,7 @@ from hearth.runtime.scopes import ChannelScope, HumanScope
 
 
 @operation(
-    "PUT", "/channels/{channel_id}/archive", needs=PUBLISH_PERMISSIONS, commits=True, extension=True
+    "PUT", "/channels/{channel_id}/archive", needs=PUBLISH_PERMISSIONS, lock="call", extension=True
 )
 async def set_channel_archive(scope: ChannelScope, body: ChannelArchiveForm) -> None:
     """Publish a forum or announcement channel on the web, or stop publishing it.
@@ -56,13 +56,13 @@ async def set_channel_archive(scope: ChannelScope, body: ChannelArchiveForm) -> 
         )
 
 
-@operation("GET", "/users/@me/archive-consents", anywhere=True, extension=True)
+@operation("GET", "/users/@me/archive-consents", runs_on="any_worker", extension=True)
 async def list_archive_consents(scope: HumanScope) -> list[ArchiveConsentObject]:
     """Return the caller's choice for each public archive, including guilds that they have left."""
     return await scope.runtime.metadata.archive_consents(scope.caller.user_id)
 
 
-@operation("PUT", "/users/@me/archive-consents/{guild_id}", commits=True, extension=True)
+@operation("PUT", "/users/@me/archive-consents/{guild_id}", lock="call", extension=True)
 async def set_archive_consent(scope: HumanScope, guild_id: int, body: ArchiveConsentForm) -> None:
     """Choose which of the caller's messages a current or former guild may show on the web."""
     metadata, user_id = scope.runtime.metadata, scope.caller.user_id
@@ -70,4 +70,6 @@ async def set_archive_consent(scope: HumanScope, guild_id: int, body: ArchiveCon
     if not is_member and not await metadata.list_departures(guild_id, [user_id]):
         raise ApiError(UNKNOWN_GUILD)
     row = ArchiveConsent(guild_id=guild_id, user_id=user_id, choice=body.choice)
-    await scope.runtime.commit(scope.aggregate, [], [], [ArchiveConsentUpdate(user_id)], [row])
+    await scope.runtime.commit(
+        scope.aggregate, events=[ArchiveConsentUpdate(user_id)], store_only=[row]
+    )

@@ -43,7 +43,7 @@ OCCURRENCE_PATH = EVENT_PATH + "/{guild_scheduled_event_exception_id}"
 _RSVP_RATE = Rate(20, per=20)
 
 
-@operation("GET", EVENT_PATH + "/users", anywhere=True)
+@operation("GET", EVENT_PATH + "/users", runs_on="any_worker")
 async def list_guild_scheduled_event_users(
     scope: GuildScope, query: AttendeesQuery
 ) -> list[AttendanceObject]:
@@ -100,7 +100,7 @@ async def list_scheduled_event_occurrences(scope: GuildScope) -> list[Occurrence
     ]
 
 
-@operation("PUT", EVENT_PATH + "/users/@me", commits=True, rate=_RSVP_RATE, extension=True)
+@operation("PUT", EVENT_PATH + "/users/@me", lock="call", rate=_RSVP_RATE, extension=True)
 async def attend_scheduled_event(scope: GuildScope) -> AttendanceObject:
     """Attend an event, or all occurrences of a series. The caller is reminded of each."""
     event = await _require_open_event(scope)
@@ -116,7 +116,7 @@ async def attend_scheduled_event(scope: GuildScope) -> AttendanceObject:
     return attendance_object(attendance)
 
 
-@operation("DELETE", EVENT_PATH + "/users/@me", commits=True, rate=_RSVP_RATE, extension=True)
+@operation("DELETE", EVENT_PATH + "/users/@me", lock="call", rate=_RSVP_RATE, extension=True)
 async def leave_scheduled_event(scope: GuildScope) -> None:
     """Withdraw all of the caller's RSVPs to an event."""
     event = await load_event(scope)
@@ -130,7 +130,7 @@ async def leave_scheduled_event(scope: GuildScope) -> None:
         await scope.commit(delete=[*my_attendances.values()], events=events)
 
 
-@operation("PUT", OCCURRENCE_PATH + "/users/@me", commits=True, rate=_RSVP_RATE, extension=True)
+@operation("PUT", OCCURRENCE_PATH + "/users/@me", lock="call", rate=_RSVP_RATE, extension=True)
 async def answer_scheduled_event_occurrence(
     scope: GuildScope, guild_scheduled_event_exception_id: int, body: AttendancePut
 ) -> AttendanceObject:

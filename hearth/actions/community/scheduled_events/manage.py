@@ -74,7 +74,7 @@ _REQUIRED = ("BASE_TYPE_REQUIRED", "This field is required")
 _CHANNEL_TYPES = {STAGE: ChannelType.GUILD_STAGE_VOICE, VOICE: ChannelType.GUILD_VOICE}
 
 
-@operation("GET", EVENTS_PATH, anywhere=True)
+@operation("GET", EVENTS_PATH, runs_on="any_worker")
 async def list_guild_scheduled_events(
     scope: GuildScope, query: EventQuery
 ) -> list[ScheduledEventObject]:
@@ -91,7 +91,7 @@ async def list_guild_scheduled_events(
     return rendered
 
 
-@operation("GET", EVENT_PATH, anywhere=True)
+@operation("GET", EVENT_PATH, runs_on="any_worker")
 async def get_guild_scheduled_event(scope: GuildScope, query: EventQuery) -> ScheduledEventObject:
     """Return an event. A completed or canceled one stays for 90 days."""
     event = await load_event(scope)
@@ -104,7 +104,7 @@ async def get_guild_scheduled_event(scope: GuildScope, query: EventQuery) -> Sch
 @operation(
     "POST",
     EVENTS_PATH,
-    commits=True,
+    lock="call",
     rate=Rate(20, per=60),
     body_bytes=IMAGE_BODY_BYTES,
     retry=refetch(ScheduledEvent, get_guild_scheduled_event),
@@ -152,7 +152,7 @@ async def create_guild_scheduled_event(
     return (await _render_events(scope, [event]))[0]
 
 
-@operation("PATCH", EVENT_PATH, commits=True, body_bytes=IMAGE_BODY_BYTES)
+@operation("PATCH", EVENT_PATH, lock="call", body_bytes=IMAGE_BODY_BYTES)
 async def update_guild_scheduled_event(scope: GuildScope, body: EventPatch) -> ScheduledEventObject:
     """Update, start, end or cancel an event.
 
@@ -193,7 +193,7 @@ async def update_guild_scheduled_event(scope: GuildScope, body: EventPatch) -> S
     return (await _render_events(scope, [after]))[0]
 
 
-@operation("DELETE", EVENT_PATH, commits=True)
+@operation("DELETE", EVENT_PATH, lock="call")
 async def delete_guild_scheduled_event(scope: GuildScope) -> None:
     """Delete an event with its series and its attendees."""
     event = await load_event(scope)

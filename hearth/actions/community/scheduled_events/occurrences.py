@@ -51,7 +51,7 @@ _OUT_OF_ORDER = (
 _AUDITED_FIELDS = ("scheduled_start_time", "scheduled_end_time", "is_canceled")
 
 
-@operation("POST", EVENT_PATH + "/exceptions", commits=True, retry=Action(stores_response=True))
+@operation("POST", EVENT_PATH + "/exceptions", lock="call", retry=Action(stores_response=True))
 async def create_guild_scheduled_event_exception(
     scope: GuildScope, body: ExceptionCreate
 ) -> ExceptionObject:
@@ -72,7 +72,7 @@ async def create_guild_scheduled_event_exception(
     return exception_object(event.id, exception)
 
 
-@operation("PATCH", EVENT_PATH + "/exceptions/{exception_id}", commits=True)
+@operation("PATCH", EVENT_PATH + "/exceptions/{exception_id}", lock="call")
 async def update_guild_scheduled_event_exception(
     scope: GuildScope, exception_id: int, body: ExceptionPatch
 ) -> ExceptionObject:
@@ -85,7 +85,7 @@ async def update_guild_scheduled_event_exception(
     return exception_object(event.id, after)
 
 
-@operation("DELETE", EVENT_PATH + "/exceptions/{exception_id}", commits=True)
+@operation("DELETE", EVENT_PATH + "/exceptions/{exception_id}", lock="call")
 async def delete_guild_scheduled_event_exception(scope: GuildScope, exception_id: int) -> None:
     """Restore an occurrence to its regular schedule."""
     event = await _require_editable_series(scope)

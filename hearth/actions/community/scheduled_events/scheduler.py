@@ -62,7 +62,7 @@ async def advance_events(runtime: Runtime) -> None:
             logger.exception("scheduled event failed id=%d", event.id)
 
 
-@operation(name="advance_event", commits=True)
+@operation(lock="call")
 async def advance_event(scope: GuildScope, event_id: int) -> None:
     """Start or end an event, send its reminders, or delete it after its retention period."""
     wall_ms, expiry_ms = scope.runtime.wall_ms(), scope.runtime.expiry_clock.now_ms()

@@ -296,7 +296,7 @@ class Copier:
             change = build_change(await link.load_snapshot())
             events = [ThreadCreate(id) for row in change.save if isinstance(row, ThreadCount)]
             rows = [*change.beside, *link.thread_rows(id, thread.id, digest_title(thread.name))]
-            await runtime.commit(aggregate, change.save, [], events, rows)
+            await runtime.commit(aggregate, save=change.save, events=events, store_only=rows)
         if thread.type == ChannelType.PRIVATE_THREAD:
             await self.authors.import_access([local])
         elif await try_fetch_message(runtime, link.id, id):

@@ -239,7 +239,9 @@ class Follower:
             after = replace(before, available_tags=(*before.available_tags, *missing)[:MAX_TAGS])
             if after != before:
                 rows = ledger.build_entries(link.guild_id, _TAG, [tag.id for tag in missing])
-                await runtime.commit(aggregate, [after], [], [ChannelUpdate(after)], rows)
+                await runtime.commit(
+                    aggregate, save=[after], events=[ChannelUpdate(after)], store_only=rows
+                )
 
     async def drop_renames(self) -> None:
         """Keep a dropped backlog's titles out. A rename has no time that would show it later."""
@@ -277,7 +279,7 @@ class Follower:
             gone = [m for m in local.members.values() if m.user_id in user_ids] if local else []
             if gone:
                 event = ThreadMembersUpdate(stream.id, removed=tuple(m.user_id for m in gone))
-                await runtime.commit(aggregate, [], gone, [event])
+                await runtime.commit(aggregate, delete=gone, events=[event])
         await runtime.write([], removed)
 
     async def _was_removed(self, row: FormerAccess) -> bool:

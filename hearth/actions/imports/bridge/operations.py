@@ -81,7 +81,7 @@ async def get_bridge(scope: GuildScope) -> BridgeObject:
 
 
 @operation(
-    "PUT", "/channels/{channel_id}/bridge", needs=P.ADMINISTRATOR, commits=True, extension=True
+    "PUT", "/channels/{channel_id}/bridge", needs=P.ADMINISTRATOR, lock="call", extension=True
 )
 async def set_channel_bridge(scope: ChannelScope, body: BridgeChannelForm) -> None:
     """Start, resume or stop bridging an imported channel. Only the guild's owner can do this."""
@@ -116,7 +116,6 @@ async def set_channel_bridge(scope: ChannelScope, body: BridgeChannelForm) -> No
     runtime.imports.bridges[scope.guild.id].wakeup.set()
 
 
-# On a crash: the callee makes the whole change.
 @operation(
     "POST",
     "/guilds/{guild_id}/bridge/finish",
@@ -158,7 +157,7 @@ async def get_bridge_consent(scope: HumanScope, guild_id: int) -> BridgeToggle:
     return BridgeToggle(await has_consent(scope.runtime, guild_id, [user_id], MAX_ID))
 
 
-@operation("PUT", _CONSENT_PATH, commits=True, extension=True)
+@operation("PUT", _CONSENT_PATH, lock="call", extension=True)
 async def set_bridge_consent(scope: HumanScope, guild_id: int, body: BridgeToggle) -> None:
     """Choose whether the caller's future messages go to Discord. Existing copies stay."""
     runtime, user_id = scope.runtime, scope.caller.user_id
@@ -169,7 +168,9 @@ async def set_bridge_consent(scope: HumanScope, guild_id: int, body: BridgeToggl
             enabled=body.enabled,
             changed_at_ms=runtime.wall_ms(),
         )
-        await runtime.commit(scope.aggregate, [], [], [ArchiveConsentUpdate(user_id)], [row])
+        await runtime.commit(
+            scope.aggregate, events=[ArchiveConsentUpdate(user_id)], store_only=[row]
+        )
         runtime.imports.bridges[guild_id].wakeup.set()
 
 

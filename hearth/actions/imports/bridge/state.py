@@ -35,7 +35,7 @@ async def save_state(
         if bridge != channel.bridge:
             changed.append(replace(channel, bridge=bridge))
     events = [*map(ChannelUpdate, changed), *map(AuditLogEntryCreate, audit)]
-    await runtime.commit(aggregate, [*changed, *audit], [], events, [row])
+    await runtime.commit(aggregate, save=[*changed, *audit], events=events, store_only=[row])
 
 
 async def update_state(runtime: Runtime, row: BridgedChannel, **fields: Any) -> BridgedChannel:

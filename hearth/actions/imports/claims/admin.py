@@ -161,7 +161,7 @@ async def steer_imported_author(
     return AuthorActionResult(url=url)
 
 
-@operation(name="change_imported_author", commits=True)
+@operation(lock="call")
 async def change_imported_author(
     scope: GuildScope, author_id: int, body: AuthorActionForm
 ) -> AuthorActionResult:

@@ -90,7 +90,7 @@ def build_author_sweep(
     )
 
 
-@operation(name="settle_claim", commits=True)
+@operation(name="settle_claim", lock="call")
 async def submit_claim(scope: GuildScope, body: ClaimSubmission) -> bool:
     """Assign a verified claim and return True, or file a request for administrators.
 

@@ -182,7 +182,7 @@ async def _save_bot_token(scope: GuildScope, token: str | None) -> None:
 
 # On a crash: the effect is that of a lost response.
 @operation(
-    "POST", "/invites/{code}/greeting", rate=Rate(10, per=60), any_leader=True, extension=True
+    "POST", "/invites/{code}/greeting", rate=Rate(10, per=60), runs_on="any_leader", extension=True
 )
 async def greet_imported_author(
     scope: PublicScope, code: str, body: ClaimGreetingForm
@@ -236,7 +236,7 @@ async def _send_link(
         logger.info("personal link not sent guild=%d reason=limit", origin.guild_id)
 
 
-@operation(name="create_author_link")
+@operation()
 async def create_author_link(scope: GuildLeaderScope, author_id: int, code: str) -> str:
     """Create a personal link in the guild's leader, whose lock enforces the resend limits."""
     authors = await scope.runtime.metadata.get_authors(scope.aggregate.id, [author_id])

@@ -67,8 +67,7 @@ class ObjectionResult(Struct):
     guilds: int
 
 
-# On a crash: the step only reads.
-@operation(name="list_authors_as_operator")
+@operation()
 async def list_authors_as_operator(
     scope: OperatorScope, body: OperatorAuthorsQuery
 ) -> AuthorsObject:
@@ -78,8 +77,7 @@ async def list_authors_as_operator(
     return await dispatch(scope.runtime, list_imported_authors, OPERATOR, params, None, query)
 
 
-# On a crash: the callee makes the whole change.
-@operation(name="steer_author_as_operator")
+@operation()
 async def steer_author_as_operator(
     scope: OperatorScope, body: OperatorAuthorActionForm
 ) -> AuthorActionResult:
@@ -107,7 +105,7 @@ async def find_author_id(runtime: Runtime, guild_id: int, text: str) -> int:
     return author.id
 
 
-@operation(name="record_objection")
+@operation()
 async def record_objection(scope: OperatorScope, body: ObjectionForm) -> ObjectionResult:
     """Exclude a user from all imports, and delete their previously imported data."""
     runtime, foreign_id = scope.runtime, _parse_foreign_id(body)

@@ -52,7 +52,7 @@ async def sweep_all(runtime: Runtime) -> None:
             await dispatch(runtime, sweep_authors, SYSTEM, {"guild_id": guild_id})
 
 
-@operation(name="sweep_authors")
+@operation()
 async def sweep_authors(scope: GuildScope) -> None:
     """Reassign or delete the messages of authors whose claim or state has changed."""
     if scope.caller.kind != "system":

@@ -20,7 +20,7 @@ async def apply_expression_limits(runtime: Runtime) -> None:
             await dispatch(runtime, enable_expressions, SYSTEM, {"guild_id": guild_id})
 
 
-@operation(name="enable_expressions", commits=True)
+@operation(lock="call")
 async def enable_expressions(scope: GuildScope) -> None:
     """Fill a guild's free slots with its unavailable emojis and stickers."""
     if scope.caller.kind != "system":

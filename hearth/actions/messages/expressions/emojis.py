@@ -62,13 +62,13 @@ async def migrate_emoji_images(runtime: Runtime) -> int:
     return moved
 
 
-@operation("GET", "/guilds/{guild_id}/emojis", anywhere=True)
+@operation("GET", "/guilds/{guild_id}/emojis", runs_on="any_worker")
 async def list_guild_emojis(scope: GuildScope) -> list[EmojiObject]:
     """List a guild's emojis. Members who manage emojis also see the creators."""
     return await _render_emojis(scope, *scope.snapshot.emojis.values())
 
 
-@operation("GET", "/guilds/{guild_id}/emojis/{emoji_id}", anywhere=True)
+@operation("GET", "/guilds/{guild_id}/emojis/{emoji_id}", runs_on="any_worker")
 async def get_guild_emoji(scope: GuildScope, emoji_id: int) -> EmojiObject:
     """Return an emoji. Members who manage emojis also see its creator."""
     return (await _render_emojis(scope, EMOJIS.get(scope, emoji_id)))[0]
@@ -78,7 +78,7 @@ async def get_guild_emoji(scope: GuildScope, emoji_id: int) -> EmojiObject:
     "POST",
     "/guilds/{guild_id}/emojis",
     needs=P.CREATE_GUILD_EXPRESSIONS,
-    commits=True,
+    lock="call",
     status=201,
     body_bytes=IMAGE_BODY_BYTES,
     retry=refetch(Emoji, get_guild_emoji),
@@ -105,7 +105,7 @@ async def create_guild_emoji(scope: GuildScope, body: EmojiCreate) -> EmojiObjec
     return (await _render_emojis(scope, emoji))[0]
 
 
-@operation("PATCH", "/guilds/{guild_id}/emojis/{emoji_id}", commits=True)
+@operation("PATCH", "/guilds/{guild_id}/emojis/{emoji_id}", lock="call")
 async def update_guild_emoji(scope: GuildScope, emoji_id: int, body: EmojiPatch) -> EmojiObject:
     """Update an emoji's name, or the roles that may use it."""
     before = EMOJIS.get_editable(scope, emoji_id)
@@ -116,7 +116,7 @@ async def update_guild_emoji(scope: GuildScope, emoji_id: int, body: EmojiPatch)
     return (await _render_emojis(scope, after))[0]
 
 
-@operation("DELETE", "/guilds/{guild_id}/emojis/{emoji_id}", commits=True)
+@operation("DELETE", "/guilds/{guild_id}/emojis/{emoji_id}", lock="call")
 async def delete_guild_emoji(scope: GuildScope, emoji_id: int) -> None:
     """Delete an emoji and its image. Messages keep its name."""
     await EMOJIS.commit(scope, EMOJIS.get_editable(scope, emoji_id), None)

@@ -48,13 +48,13 @@ STICKERS = ExpressionManager[Sticker](
 )
 
 
-@operation("GET", "/guilds/{guild_id}/stickers", anywhere=True)
+@operation("GET", "/guilds/{guild_id}/stickers", runs_on="any_worker")
 async def list_guild_stickers(scope: GuildScope) -> list[StickerObject]:
     """List a guild's stickers. Members who manage stickers also see the creators."""
     return await _render_stickers(scope, *scope.snapshot.stickers.values())
 
 
-@operation("GET", "/guilds/{guild_id}/stickers/{sticker_id}", anywhere=True)
+@operation("GET", "/guilds/{guild_id}/stickers/{sticker_id}", runs_on="any_worker")
 async def get_guild_sticker(scope: GuildScope, sticker_id: int) -> StickerObject:
     """Return a sticker. Members who manage stickers also see its creator."""
     return (await _render_stickers(scope, STICKERS.get(scope, sticker_id)))[0]
@@ -73,7 +73,7 @@ async def get_sticker(scope: UserScope, sticker_id: int) -> StickerObject:
     "POST",
     "/guilds/{guild_id}/stickers",
     needs=P.CREATE_GUILD_EXPRESSIONS,
-    commits=True,
+    lock="call",
     status=201,
     files=P.CREATE_GUILD_EXPRESSIONS,
     retry=refetch(Sticker, get_guild_sticker),
@@ -104,7 +104,7 @@ async def create_guild_sticker(scope: GuildScope, body: StickerCreate) -> Sticke
     return (await _render_stickers(scope, sticker))[0]
 
 
-@operation("PATCH", "/guilds/{guild_id}/stickers/{sticker_id}", commits=True)
+@operation("PATCH", "/guilds/{guild_id}/stickers/{sticker_id}", lock="call")
 async def update_guild_sticker(
     scope: GuildScope, sticker_id: int, body: StickerPatch
 ) -> StickerObject:
@@ -116,7 +116,7 @@ async def update_guild_sticker(
     return (await _render_stickers(scope, after))[0]
 
 
-@operation("DELETE", "/guilds/{guild_id}/stickers/{sticker_id}", commits=True)
+@operation("DELETE", "/guilds/{guild_id}/stickers/{sticker_id}", lock="call")
 async def delete_guild_sticker(scope: GuildScope, sticker_id: int) -> None:
     """Delete a sticker and its image. Messages keep its name."""
     await STICKERS.commit(scope, STICKERS.get_editable(scope, sticker_id), None)

@@ -170,7 +170,7 @@ class UploadSize(Struct):
     """Whether the bytes are read back from stored parts. Those have a second, equal quota."""
 
 
-@operation(name="count_upload")
+@operation()
 async def count_upload(scope: SystemUserScope, body: UploadSize) -> None:
     """Charge a user's hourly upload quota, or raise 429."""
     runtime = scope.runtime

@@ -47,7 +47,7 @@ class LeaseStatus(Struct):
     error: ErrorRow | None = None
 
 
-@operation(name="lease_upload")
+@operation()
 async def lease_upload(
     scope: SystemUserScope, upload_filename: str, body: LeaseRequest
 ) -> LeaseStatus:

@@ -174,7 +174,7 @@ async def save_change(runtime: Runtime, change: UploadChange) -> None:
         raise ApiError(UPLOAD_CONFLICT)
 
 
-@operation(name="advance_upload")
+@operation()
 async def advance_upload(scope: SystemUserScope, body: UploadChange) -> None:
     """Record a step of an upload, unless another request has changed that upload."""
     await save_change(scope.runtime, body)
@@ -220,7 +220,7 @@ def upload_reader(
     return read
 
 
-@operation(name="put_upload", rate=Rate(500, per=10), any_leader=True)
+@operation(rate=Rate(500, per=10), runs_on="any_leader")
 async def put_upload(scope: PublicScope, upload_filename: str) -> None:
     """Complete a pending upload with the file that `receive_announced` has stored."""
     pending = await require_pending_upload(scope.runtime, upload_filename)
@@ -238,7 +238,7 @@ async def discard_upload(runtime: Runtime, upload: PendingUpload) -> None:
     await dispatch(runtime, forget_upload, SYSTEM, params)
 
 
-@operation(name="forget_upload")
+@operation()
 async def forget_upload(scope: SystemUserScope, upload_filename: str) -> None:
     """Delete an upload that was canceled, or whose file was rejected."""
     await scope.runtime.write([], [await require_pending_upload(scope.runtime, upload_filename)])

@@ -137,7 +137,7 @@ async def terminate_upload(runtime: Runtime, name: str) -> None:
     await delete_parts(runtime, parts)
 
 
-@operation(name="claim_upload", rate=Rate(500, per=10), any_leader=True)
+@operation(rate=Rate(500, per=10), runs_on="any_leader")
 async def claim_upload(
     scope: PublicScope, upload_filename: str, body: UploadClaim
 ) -> PendingUpload:

@@ -76,9 +76,7 @@ async def list_my_gifs(scope: HumanScope) -> GifLibraryObject:
     )
 
 
-@operation(
-    "POST", "/users/@me/gifs/favorites", rate=_RATE, status=204, commits=True, extension=True
-)
+@operation("POST", "/users/@me/gifs/favorites", rate=_RATE, status=204, lock="call", extension=True)
 async def add_favorite_gif(scope: HumanScope, body: GifSave) -> None:
     """Add a GIF to the caller's favorites."""
     gif, library = await _resolve(scope, body), await _load_library(scope)
@@ -93,12 +91,7 @@ async def add_favorite_gif(scope: HumanScope, body: GifSave) -> None:
 
 
 @operation(
-    "DELETE",
-    "/users/@me/gifs/favorites/{key}",
-    rate=_RATE,
-    status=204,
-    commits=True,
-    extension=True,
+    "DELETE", "/users/@me/gifs/favorites/{key}", rate=_RATE, status=204, lock="call", extension=True
 )
 async def delete_favorite_gif(scope: HumanScope, key: str) -> None:
     """Remove a GIF from the caller's favorites."""
@@ -106,7 +99,7 @@ async def delete_favorite_gif(scope: HumanScope, key: str) -> None:
     await _save_library(scope, replace(library, favorites=_without(library.favorites, key)))
 
 
-@operation("POST", "/users/@me/gifs/recent", rate=_RATE, status=204, commits=True, extension=True)
+@operation("POST", "/users/@me/gifs/recent", rate=_RATE, status=204, lock="call", extension=True)
 async def add_recent_gif(scope: HumanScope, body: GifSave) -> None:
     """Put a GIF first among the caller's recent ones."""
     gif, library = await _resolve(scope, body), await _load_library(scope)
@@ -114,7 +107,7 @@ async def add_recent_gif(scope: HumanScope, body: GifSave) -> None:
     await _save_library(scope, replace(library, recent=recent[:MAX_RECENT]))
 
 
-@operation("DELETE", "/users/@me/gifs/recent", rate=_RATE, status=204, commits=True, extension=True)
+@operation("DELETE", "/users/@me/gifs/recent", rate=_RATE, status=204, lock="call", extension=True)
 async def clear_recent_gifs(scope: HumanScope) -> None:
     """Forget the caller's recent GIFs."""
     await _save_library(scope, replace(await _load_library(scope), recent=[]))
@@ -166,7 +159,9 @@ async def _load_library(scope: HumanScope) -> GifLibrary:
 async def _save_library(scope: HumanScope, library: GifLibrary) -> None:
     user_id = scope.caller.user_id
     setting = UserSetting(user_id=user_id, kind=GIF_LIBRARY, data=msgspec.json.encode(library))
-    await scope.runtime.commit(scope.aggregate, [], [], [UserGifsUpdate(user_id)], [setting])
+    await scope.runtime.commit(
+        scope.aggregate, events=[UserGifsUpdate(user_id)], store_only=[setting]
+    )
 
 
 async def _media_file(scope: Scope, src: str) -> StoredFile | None:

@@ -16,7 +16,6 @@ RETRY_AFTER_S = 30
 MAX_CACHED = 2000
 
 
-# On a crash: the step only reads.
 class CachingGifProxy:
     """Implements the `GifProxy` port. Concurrent requests for a URL share one download."""
 

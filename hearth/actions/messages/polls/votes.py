@@ -159,7 +159,7 @@ async def get_answer_voters(
 # Ending polls
 
 
-@operation("POST", f"{PATH}/expire", rate=Rate(5, per=5), commits=True)
+@operation("POST", f"{PATH}/expire", rate=Rate(5, per=5), lock="call")
 async def poll_expire(scope: MessageScope, message_id: int) -> MessageObject:
     """End your own poll now. A message announces the result."""
     await load_message(scope, message_id)
@@ -175,7 +175,7 @@ async def poll_expire(scope: MessageScope, message_id: int) -> MessageObject:
     return (await render_messages(scope, [require_message(scope, message_id)]))[0]
 
 
-@operation(name="end_poll", commits=True)
+@operation(lock="call")
 async def end_poll(scope: ChannelScope, message_id: int) -> None:
     """End an expired poll, or resume ending it after a crash."""
     await load_message(scope, message_id)

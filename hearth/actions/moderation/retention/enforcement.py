@@ -162,7 +162,7 @@ async def _trim_audit_log(runtime: Runtime, rule: RetentionRule) -> None:
         await throttle_since(started)
 
 
-@operation(name="expire_messages")
+@operation()
 async def expire_messages(scope: ChannelScope, body: ExpiryBatch) -> None:
     """Erase those messages and files of a batch that are still expired."""
     runtime, channel_id = scope.runtime, scope.channel.id
@@ -181,7 +181,7 @@ async def expire_messages(scope: ChannelScope, body: ExpiryBatch) -> None:
                 await replace_message(runtime, scope.aggregate, message, after)
 
 
-@operation(name="expire_thread", commits=True)
+@operation(lock="call")
 async def expire_thread(scope: ChannelScope) -> None:
     """Erase an archived thread whose messages have all expired."""
     expiry = await _load_expiry(scope)

@@ -31,7 +31,7 @@ async def review_waiting_rules(runtime: Runtime) -> None:
             logger.warning("retention review delayed guild=%d code=%d", guild_id, exc.error.code)
 
 
-@operation(name="cancel_retention_rules", commits=True)
+@operation(lock="call")
 async def cancel_retention_rules(scope: GuildScope) -> None:
     """Cancel the waiting rules of disabled and deleted accounts."""
     disabled: set[int] = set()
@@ -43,7 +43,7 @@ async def cancel_retention_rules(scope: GuildScope) -> None:
         await scope.commit(store_only=rows, events=[GuildUpdate()])
 
 
-@operation(name="announce_retention_rules")
+@operation()
 async def announce_retention_rules(scope: GuildScope) -> None:
     """Mention the owner once about each rule that someone else has tightened."""
     runtime, guild = scope.runtime, scope.guild

@@ -92,7 +92,7 @@ async def preview_channel_retention(
 
 
 @operation(
-    "PUT", "/guilds/{guild_id}/retention", needs=P.ADMINISTRATOR, commits=True, extension=True
+    "PUT", "/guilds/{guild_id}/retention", needs=P.ADMINISTRATOR, lock="call", extension=True
 )
 async def set_guild_retention(scope: GuildScope, body: GuildRetentionForm) -> None:
     """Replace a guild's retention rule. Stricter limits apply after a day."""
@@ -100,7 +100,7 @@ async def set_guild_retention(scope: GuildScope, body: GuildRetentionForm) -> No
 
 
 @operation(
-    "PUT", "/channels/{channel_id}/retention", needs=P.ADMINISTRATOR, commits=True, extension=True
+    "PUT", "/channels/{channel_id}/retention", needs=P.ADMINISTRATOR, lock="call", extension=True
 )
 async def set_channel_retention(scope: ChannelScope, body: ChannelRetentionForm) -> None:
     """Replace the retention rule of a channel and its threads. Stricter limits wait a day."""

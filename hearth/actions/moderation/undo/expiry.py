@@ -79,7 +79,7 @@ async def _call_per_guild(
         await dispatch(runtime, handler, SYSTEM, {"guild_id": guild_id}, ActionIds(action_ids))
 
 
-@operation(name="finish_restoring")
+@operation()
 async def finish_restoring(scope: GuildScope, body: ActionIds) -> None:
     """Restore the remaining messages of undone actions."""
     if scope.caller.kind != "system":
@@ -87,7 +87,7 @@ async def finish_restoring(scope: GuildScope, body: ActionIds) -> None:
     await restore_messages(scope, body.ids)
 
 
-@operation(name="finish_restoring_threads", commits=True)
+@operation(lock="call")
 async def finish_restoring_threads(scope: GuildScope, body: ActionIds) -> None:
     """Restore the remaining threads and titles of undone actions."""
     if scope.caller.kind != "system":
@@ -95,13 +95,13 @@ async def finish_restoring_threads(scope: GuildScope, body: ActionIds) -> None:
     await restore_threads(scope, body.ids)
 
 
-@operation(name="erase_actions", commits=True)
+@operation(lock="call")
 async def erase_actions(scope: GuildScope, body: ActionIds) -> None:
     """Erase one batch of expired actions and their retained data."""
     await erase_action_batch(scope, body)
 
 
-@operation(name="erase_action_batch", commits=True)
+@operation(lock="call")
 async def erase_action_batch(scope: GuildScope, body: ActionIds) -> bool:
     """Erase one batch of some actions' rows, and return whether any may be left."""
     if scope.caller.kind != "system":
@@ -117,7 +117,7 @@ async def erase_action_batch(scope: GuildScope, body: ActionIds) -> bool:
     return channel_ids is not None
 
 
-@operation(name="erase_deletions", commits=True, releases_lock=True)
+@operation(lock="batches")
 async def erase_deletions(scope: GuildScope) -> None:
     """Erase everything that moderators have deleted in a guild."""
     if scope.caller.kind != "system":
@@ -131,13 +131,7 @@ async def erase_deletions(scope: GuildScope) -> None:
         before = actions[-1].id
 
 
-@operation(
-    "DELETE",
-    "/guilds/{guild_id}/actions/{action_id}",
-    commits=True,
-    releases_lock=True,
-    extension=True,
-)
+@operation("DELETE", "/guilds/{guild_id}/actions/{action_id}", lock="batches", extension=True)
 async def erase_moderator_action(scope: GuildScope, action_id: int) -> None:
     """Permanently erase what an action deleted, ahead of its expiry. Guild owner only."""
     if scope.member is not None and scope.member.user_id != scope.guild.owner_id:

@@ -106,8 +106,7 @@ async def list_moderator_actions(scope: GuildScope, query: ActionsQuery) -> Acti
 @operation(
     "POST",
     "/guilds/{guild_id}/actions/undo",
-    commits=True,
-    releases_lock=True,
+    lock="batches",
     rate=Rate(10, per=10),
     extension=True,
     retry=Action(),
@@ -161,8 +160,7 @@ async def undo_moderator_actions(scope: GuildScope, body: UndoForm) -> UndoneObj
 @operation(
     "POST",
     "/guilds/{guild_id}/actions/@me/undo",
-    commits=True,
-    releases_lock=True,
+    lock="batches",
     rate=Rate(10, per=10),
     extension=True,
     retry=Action(),
@@ -263,7 +261,7 @@ class PendingUndo(Struct):
     action_group_id: int = 0
 
 
-@operation(name="resume_undo", commits=True)
+@operation(lock="call")
 async def resume_undo(scope: GuildScope, body: PendingUndo) -> None:
     """Undo those of some actions that are still in effect, as far as the moderator still may."""
     resume_as_moderator(scope, body)

@@ -44,7 +44,7 @@ class RestoreBatch(Struct):
     restores: list[MemberRestore]
 
 
-@operation(name=RESTORE_MEMBERS, commits=True)
+@operation(name=RESTORE_MEMBERS, lock="call")
 async def restore_members(scope: GuildScope, body: RestoreBatch) -> None:
     """Restore a batch once, so that a retry doesn't override what a moderator has done since."""
     if scope.caller.kind != "system":

@@ -44,7 +44,7 @@ class _Plan(NamedTuple):
 
 
 def restore_object(step: UndoStep, effect: ObjectDeleted) -> None:
-    """Restore an object with its file. What its creator has deleted is for nobody else to see."""
+    """Restore an object with its file. Nobody else sees what its creator has deleted."""
     deleted, draft = effect.object, step.draft
     is_own_deletion = _creator_id(deleted) == step.action.user_id
     if is_own_deletion and step.action.user_id != step.scope.caller.user_id:

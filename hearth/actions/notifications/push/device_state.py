@@ -54,14 +54,14 @@ async def _call_users_leader(runtime: Runtime, handler: Handler[T], push: Device
         return await dispatch(runtime, handler, SYSTEM, params, push)
 
 
-@operation(name="complete_push")
+@operation()
 async def complete_push(scope: SystemUserScope, body: DevicePush) -> Notification | None:
     """Apply the browser's limits to a notification."""
     runtime, notification = scope.runtime, body.notification
     return runtime.notifications.trays.prepare(body.device, notification, runtime.wall_ms())
 
 
-@operation(name="record_push")
+@operation()
 async def record_push(scope: SystemUserScope, body: DevicePush) -> None:
     """Record that a device shows a notification."""
     scope.runtime.notifications.trays.mark_delivered(body.device, body.notification)

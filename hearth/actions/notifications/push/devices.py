@@ -124,7 +124,7 @@ async def list_devices(scope: HumanScope) -> DevicesObject:
 
 
 @operation(
-    "POST", "/users/@me/devices", rate=Rate(30, per=60), status=204, commits=True, extension=True
+    "POST", "/users/@me/devices", rate=Rate(30, per=60), status=204, lock="call", extension=True
 )
 async def register_device(scope: HumanScope, body: DevicePost) -> None:
     """Register a device for push notifications until the caller's session ends.
@@ -175,7 +175,7 @@ async def register_device(scope: HumanScope, body: DevicePost) -> None:
 
 
 @operation(
-    "DELETE", "/users/@me/devices", rate=Rate(30, per=60), status=204, commits=True, extension=True
+    "DELETE", "/users/@me/devices", rate=Rate(30, per=60), status=204, lock="call", extension=True
 )
 async def unregister_device(scope: HumanScope, body: DeviceDelete) -> None:
     """Stop notifications to a device. Nothing happens if the device is unknown."""

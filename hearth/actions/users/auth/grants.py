@@ -119,7 +119,7 @@ class Grant(Struct, kw_only=True):
     def yields_to(self, held_since_ms: int) -> bool:
         """Return whether a session, address or key that somebody has held since then may end it.
 
-        A replaced address can take the account back. Whoever came later may be the intruder that
+        A replaced address can take the account back. A later login may be the intruder that
         it would remove, so neither their password nor their own recovery may cancel its link.
         """
         return self.access is not Access.FORMER_EMAIL or held_since_ms < self.added_at_ms

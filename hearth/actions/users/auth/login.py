@@ -82,7 +82,7 @@ async def _named_user_id(runtime: Runtime, params: Params, body: LoginForm) -> i
     return None if user is None else user.id
 
 
-@operation("POST", "/auth/login", affinity=_named_user_id, extension=True)
+@operation("POST", "/auth/login", runs_on=_named_user_id, extension=True)
 async def login(scope: PublicScope, body: LoginForm) -> LoginObject:
     """Log in with a password. Returns a token, or a ticket if a second factor is required.
 
@@ -151,7 +151,6 @@ async def _complete_first_factor(
     )
 
 
-# On a crash: the callee makes the whole change.
 async def _rehash_password(runtime: Runtime, credential: Credential, password: str) -> Credential:
     """Upgrade the hash of an unnormalized password. Return the credential that was verified."""
     user_id = credential.user_id
@@ -167,7 +166,7 @@ async def _rehash_password(runtime: Runtime, credential: Credential, password: s
     return credential
 
 
-@operation(name="renew_password_hash", commits=True)
+@operation(lock="call")
 async def renew_password_hash(scope: SystemUserScope, body: PasswordRehash) -> None:
     """Replace a password hash, unless the password has changed since it was read."""
     user_id = int(scope.params["user_id"])
@@ -184,13 +183,13 @@ async def _ticket_user_id(runtime: Runtime, params: Params, body: MfaLogin) -> i
     return None if payload is None else int(payload.split()[0])
 
 
-@operation("POST", "/auth/mfa/totp", affinity=_ticket_user_id, extension=True)
+@operation("POST", "/auth/mfa/totp", runs_on=_ticket_user_id, extension=True)
 async def login_with_totp(scope: PublicScope, body: MfaLogin) -> MfaLoginObject:
     """Complete a login with a code from an authenticator app."""
     return await _complete_second_factor(scope, body, recovery=False)
 
 
-@operation("POST", "/auth/mfa/backup", affinity=_ticket_user_id, extension=True)
+@operation("POST", "/auth/mfa/backup", runs_on=_ticket_user_id, extension=True)
 async def login_with_backup_code(scope: PublicScope, body: MfaLogin) -> MfaLoginObject:
     """Complete a login with a single-use backup code."""
     return await _complete_second_factor(scope, body, recovery=True)
@@ -263,7 +262,7 @@ async def _begin_session(scope: Scope, user: User, first: FirstFactor) -> str:
     return token
 
 
-@operation(name="confirm_login", commits=True)
+@operation(lock="call")
 async def confirm_login(scope: SystemUserScope, body: NewLogin) -> None:
     """Revoke a new token if the user's credentials changed during the login.
 

@@ -89,7 +89,7 @@ class ClaimTicket(Struct, kw_only=True):
 # The logged-in device
 
 
-@operation("POST", PATH, rate=Rate(10, per=60), commits=True, extension=True)
+@operation("POST", PATH, rate=Rate(10, per=60), lock="call", extension=True)
 async def create_login_code(scope: HumanScope, body: LoginCodeCreate) -> LoginCodeObject:
     """Create a code that logs in one more device. It replaces this session's previous code."""
     runtime = scope.runtime
@@ -133,7 +133,7 @@ async def get_login_code(scope: HumanScope) -> LoginCodeStatusObject:
     )
 
 
-@operation("POST", PATH + "/approve", rate=Rate(10, per=60), commits=True, extension=True)
+@operation("POST", PATH + "/approve", rate=Rate(10, per=60), lock="call", extension=True)
 async def approve_login_code(scope: HumanScope, body: LoginCodeApproval) -> None:
     """Log in the device that has claimed this session's code, given the number that it shows."""
     runtime, caller_id = scope.runtime, scope.caller.user_id
@@ -166,7 +166,7 @@ async def approve_login_code(scope: HumanScope, body: LoginCodeApproval) -> None
         await save_session(runtime, token, "code", [approved, *entries])
 
 
-@operation("DELETE", PATH, commits=True, extension=True)
+@operation("DELETE", PATH, lock="call", extension=True)
 async def delete_login_code(scope: HumanScope) -> None:
     """Cancel this session's login code. A device that is already approved stays logged in."""
     if (row := await scope.runtime.metadata.session_login_code(scope.caller.token)) is not None:
@@ -176,7 +176,7 @@ async def delete_login_code(scope: HumanScope) -> None:
 # The new device
 
 
-@operation("POST", PATH + "/check", rate=Rate(20, per=60), any_leader=True, extension=True)
+@operation("POST", PATH + "/check", rate=Rate(20, per=60), runs_on="any_leader", extension=True)
 async def check_login_code(scope: PublicScope, body: LoginCodeClaim) -> LoginCodeAccountObject:
     """Return the account of a login code, which the user must see first. It is not used up."""
     row, _ = await _require_code(scope, body)
@@ -184,8 +184,7 @@ async def check_login_code(scope: PublicScope, body: LoginCodeClaim) -> LoginCod
     return LoginCodeAccountObject(username=scope.runtime.user(row.user_id).username)
 
 
-# On a crash: the callee makes the whole change.
-@operation("POST", PATH + "/claim", rate=Rate(20, per=60), any_leader=True, extension=True)
+@operation("POST", PATH + "/claim", rate=Rate(20, per=60), runs_on="any_leader", extension=True)
 async def claim_login_code(scope: PublicScope, body: LoginCodeClaim) -> LoginCodeTicketObject:
     """Use up a login code, and ask the device that shows it for approval."""
     runtime = scope.runtime
@@ -201,7 +200,7 @@ async def claim_login_code(scope: PublicScope, body: LoginCodeClaim) -> LoginCod
     )
 
 
-@operation(name="save_login_claim", commits=True)
+@operation(lock="call")
 async def save_login_claim(scope: SystemUserScope, body: ClaimRequest) -> None:
     """Store a claim under the user's lock, which lets only the first one win."""
     runtime = scope.runtime
@@ -215,7 +214,7 @@ async def save_login_claim(scope: SystemUserScope, body: ClaimRequest) -> None:
         )
 
 
-@operation("POST", PATH + "/finish", any_leader=True, extension=True)
+@operation("POST", PATH + "/finish", runs_on="any_leader", extension=True)
 async def login_with_code(scope: PublicScope, body: LoginCodeFinish) -> LoginCodeTokenObject:
     """Return the token of a device once it is approved. Poll this every two seconds."""
     runtime = scope.runtime

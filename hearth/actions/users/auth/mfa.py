@@ -91,7 +91,7 @@ def _parse_secret(text: str) -> bytes:
     return secret
 
 
-@operation("POST", "/users/@me/mfa/totp/enable", commits=True, extension=True)
+@operation("POST", "/users/@me/mfa/totp/enable", lock="call", extension=True)
 async def enable_totp(scope: HumanScope, body: TotpEnable) -> TotpEnabled:
     """Enable an authenticator as second factor, and return backup codes.
 
@@ -138,7 +138,7 @@ async def _prepare_factor_notice(scope: HumanScope) -> list[Entity]:
     return []
 
 
-@operation("POST", "/users/@me/mfa/totp/disable", commits=True, extension=True)
+@operation("POST", "/users/@me/mfa/totp/disable", lock="call", extension=True)
 async def disable_totp(scope: HumanScope, body: TotpDisable) -> TokenObject:
     """Disable the second factor. All other sessions of the caller end."""
     runtime, caller_id = scope.runtime, scope.caller.user_id
@@ -154,9 +154,7 @@ async def disable_totp(scope: HumanScope, body: TotpDisable) -> TokenObject:
     return TokenObject(token=plan.new_token)
 
 
-@operation(
-    "POST", "/users/@me/mfa/codes-verification", commits=True, extension=True, retry=Action()
-)
+@operation("POST", "/users/@me/mfa/codes-verification", lock="call", extension=True, retry=Action())
 async def regenerate_backup_codes(scope: HumanScope, body: BackupCodesForm) -> BackupCodes:
     """Create new backup codes. The old codes become invalid."""
     runtime, caller_id = scope.runtime, scope.caller.user_id
@@ -169,11 +167,13 @@ async def regenerate_backup_codes(scope: HumanScope, body: BackupCodesForm) -> B
     codes, rows = generate_backup_codes(runtime, caller_id)
     old_codes = await runtime.metadata.recovery_codes(caller_id)
     event = await build_security_event(scope, "backup_codes_created")
-    await runtime.commit(scope.aggregate, [], old_codes, [event], [*rows, event.row])
+    await runtime.commit(
+        scope.aggregate, delete=old_codes, events=[event], store_only=[*rows, event.row]
+    )
     return BackupCodes(backup_codes=codes)
 
 
-@operation("POST", "/guilds/{guild_id}/mfa", commits=True, extension=True)
+@operation("POST", "/guilds/{guild_id}/mfa", lock="call", extension=True)
 async def set_guild_mfa_level(scope: GuildScope, body: MfaLevelPut) -> MfaLevelObject:
     """Set whether moderators need two-factor authentication.
 

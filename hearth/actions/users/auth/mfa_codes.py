@@ -12,7 +12,7 @@ from hearth.runtime.scopes import SystemUserScope
 from hearth.util.typed_input import normalize_code
 
 
-@operation(name="take_code", commits=True)
+@operation(lock="call")
 async def take_code(scope: SystemUserScope, body: MfaCodeSubmission) -> None:
     """Consume a two-factor code under the user's lock, which prevents concurrent reuse."""
     await consume_mfa_code(scope.runtime, int(scope.params["user_id"]), body)

@@ -36,7 +36,7 @@ async def get_passkey_signals(scope: HumanScope) -> PasskeySignalsObject:
 
 
 @operation(
-    "POST", "/auth/passwordless/check", rate=Rate(20, per=60), any_leader=True, extension=True
+    "POST", "/auth/passwordless/check", rate=Rate(20, per=60), runs_on="any_leader", extension=True
 )
 async def check_passkey(scope: PublicScope, body: PasskeyCheck) -> PasskeyStatusObject:
     """Return whether the device may delete the passkey of a rejected request."""

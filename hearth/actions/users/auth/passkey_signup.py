@@ -33,7 +33,6 @@ from hearth.core.users.auth.login_methods import (
 )
 from hearth.core.users.auth.models import PasswordForm
 from hearth.core.users.models import Credential
-from hearth.runtime.follow_ups import follow_up
 from hearth.runtime.scopes import HumanScope, PublicScope
 
 SIGNUP_PURPOSE = "passkey signup"
@@ -47,7 +46,7 @@ class PasskeySignupTicket(Struct, kw_only=True):
     username: str
 
 
-@operation("POST", "/auth/passwordless/register/start", any_leader=True, extension=True)
+@operation("POST", "/auth/passwordless/register/start", runs_on="any_leader", extension=True)
 async def start_passkey_signup(scope: PublicScope, body: PasskeySignupStart) -> ChallengeObject:
     """Return a challenge for a new account's passkey, if registration allows the account."""
     runtime = scope.runtime
@@ -64,7 +63,7 @@ async def start_passkey_signup(scope: PublicScope, body: PasskeySignupStart) -> 
     )
 
 
-@operation("POST", "/auth/passwordless/register", any_leader=True, extension=True)
+@operation("POST", "/auth/passwordless/register", runs_on="any_leader", extension=True)
 async def register_with_passkey(scope: PublicScope, body: PasskeyRegister) -> PasskeyAccountObject:
     """Create an account that has a passkey and a recovery key instead of a password."""
     runtime = scope.runtime
@@ -82,7 +81,7 @@ async def register_with_passkey(scope: PublicScope, body: PasskeyRegister) -> Pa
     return PasskeyAccountObject(token=account.token, recovery_key=key)
 
 
-@operation("POST", "/users/@me/recovery-key", commits=True, rate=Rate(10, per=60), extension=True)
+@operation("POST", "/users/@me/recovery-key", lock="call", rate=Rate(10, per=60), extension=True)
 async def create_recovery_key(scope: HumanScope, body: PasswordForm) -> RecoveryKeyObject:
     """Replace the recovery key of an account that has no password. It is shown only once."""
     runtime, caller_id = scope.runtime, scope.caller.user_id
@@ -95,6 +94,11 @@ async def create_recovery_key(scope: HumanScope, body: PasswordForm) -> Recovery
     key, row = generate_recovery_key(runtime, caller_id)
     old = await load_recovery_keys(runtime, caller_id)
     event = await build_security_event(scope, "recovery_key_created")
-    async with follow_up(scope, *security_email_steps(scope, caller_id, "login method")) as entries:
-        await runtime.commit(scope.aggregate, [], old, [event], [row, event.row, *entries])
+    await runtime.commit(
+        scope.aggregate,
+        delete=old,
+        events=[event],
+        store_only=[row, event.row],
+        then=security_email_steps(scope, caller_id, "login method"),
+    )
     return RecoveryKeyObject(recovery_key=key)

@@ -62,13 +62,13 @@ PASSKEYS_PATH = "/users/@me/mfa/webauthn/credentials"
 # Logging in
 
 
-@operation("POST", "/auth/passwordless/start", any_leader=True, extension=True)
+@operation("POST", "/auth/passwordless/start", runs_on="any_leader", extension=True)
 async def start_passkey_login(scope: PublicScope) -> ChallengeObject:
     """Return a challenge for logging in with a passkey."""
     return _issue_challenge(scope.runtime, LOGIN_PURPOSE)
 
 
-@operation("POST", "/auth/conditional/start", any_leader=True, extension=True)
+@operation("POST", "/auth/conditional/start", runs_on="any_leader", extension=True)
 async def start_passkey_autofill(scope: PublicScope) -> ChallengeObject:
     """Return a challenge for passkey autofill in the username field."""
     return _issue_challenge(scope.runtime, LOGIN_PURPOSE)
@@ -83,7 +83,7 @@ async def _passkey_user_id(runtime: Runtime, params: Params, body: PasskeyLogin)
     return None if passkey is None else passkey.user_id
 
 
-@operation("POST", "/auth/conditional/finish", affinity=_passkey_user_id, extension=True)
+@operation("POST", "/auth/conditional/finish", runs_on=_passkey_user_id, extension=True)
 async def login_with_passkey(scope: PublicScope, body: PasskeyLogin) -> LoginObject:
     """Log in with a passkey. The response includes a token, or a ticket for a second factor."""
     passkey, attempt = await _authenticate(scope, LOGIN_PURPOSE, body)
@@ -143,7 +143,7 @@ async def _authenticate(
     return passkey, attempt
 
 
-@operation(name="use_passkey", commits=True)
+@operation(lock="call")
 async def use_passkey(scope: SystemUserScope, body: PasskeyUse) -> None:
     """Verify an assertion under the user's lock, which makes each challenge single-use."""
     runtime, user_id = scope.runtime, int(scope.params["user_id"])
@@ -181,7 +181,7 @@ async def list_passkeys(scope: HumanScope) -> list[PasskeyObject]:
 
 
 # On a crash: only state in memory is lost.
-@operation("POST", PASSKEYS_PATH, commits=True, rate=Rate(20, per=60), extension=True)
+@operation("POST", PASSKEYS_PATH, lock="call", rate=Rate(20, per=60), extension=True)
 async def create_passkey(scope: HumanScope, body: PasskeyCreate) -> PasskeyCreated:
     """Register a passkey in two calls.
 
@@ -244,7 +244,7 @@ async def verify_new_passkey(
     )
 
 
-@operation("PATCH", PASSKEYS_PATH + "/{passkey_id}", commits=True, extension=True)
+@operation("PATCH", PASSKEYS_PATH + "/{passkey_id}", lock="call", extension=True)
 async def update_passkey(scope: HumanScope, passkey_id: int, body: PasskeyPatch) -> PasskeyObject:
     """Rename one of the caller's passkeys."""
     passkey = replace(await _require_own_passkey(scope, passkey_id), name=body.name)
@@ -252,7 +252,7 @@ async def update_passkey(scope: HumanScope, passkey_id: int, body: PasskeyPatch)
     return passkey_object(passkey, passkey_domain(scope.runtime))
 
 
-@operation("DELETE", PASSKEYS_PATH + "/{passkey_id}", commits=True, extension=True)
+@operation("DELETE", PASSKEYS_PATH + "/{passkey_id}", lock="call", extension=True)
 async def delete_passkey(scope: HumanScope, passkey_id: int, body: PasswordForm) -> None:
     """Delete one of the caller's passkeys, unless it is their last login method.
 

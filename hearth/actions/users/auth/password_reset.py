@@ -79,7 +79,7 @@ _TAKE_BACK_KIND = "take back"
 
 
 # On a crash: the effect is that of a lost response.
-@operation("POST", "/auth/forgot", any_leader=True, extension=True)
+@operation("POST", "/auth/forgot", runs_on="any_leader", extension=True)
 async def forgot_password(scope: PublicScope, body: ForgotPasswordForm) -> None:
     """Send a password reset link to an account's verified email address.
 
@@ -144,7 +144,7 @@ async def _require_reset_link(runtime: Runtime, code: str) -> OneTimeLink:
     return await require_one_time_link(runtime, code, OPERATOR_RESET_KIND, EMAIL_RESET_KIND)
 
 
-@operation("POST", "/auth/reset/check", rate=Rate(20, per=60), any_leader=True, extension=True)
+@operation("POST", "/auth/reset/check", rate=Rate(20, per=60), runs_on="any_leader", extension=True)
 async def check_reset_link(scope: PublicScope, body: ResetLinkForm) -> ResetLinkStatusObject:
     """Return whose password a reset link can set, if it still works. The link is not used up."""
     runtime = scope.runtime
@@ -167,8 +167,7 @@ async def check_reset_link(scope: PublicScope, body: ResetLinkForm) -> ResetLink
     )
 
 
-# On a crash: the callee makes the whole change.
-@operation("POST", "/auth/reset", any_leader=True, extension=True)
+@operation("POST", "/auth/reset", runs_on="any_leader", extension=True)
 async def reset_password(scope: PublicScope, body: ResetPasswordForm) -> ResetObject:
     """Set a new password with a reset link, and end all sessions and whatever was recently added.
 
@@ -255,7 +254,7 @@ async def _needs_code(runtime: Runtime, user_id: int, link: OneTimeLink) -> bool
     return False
 
 
-@operation(name="set_password", commits=True)
+@operation(lock="call")
 async def set_password(scope: SystemUserScope, body: NewPassword) -> ResetObject | None:
     """Use a reset link and store the new password. The aggregate's lock lets one request win.
 
@@ -278,7 +277,7 @@ async def set_password(scope: SystemUserScope, body: NewPassword) -> ResetObject
     return await _commit_reset(plan)
 
 
-@operation(name="take_account_back", commits=True)
+@operation(lock="call")
 async def take_account_back(scope: SystemUserScope, body: NewPassword) -> ResetObject | None:
     """Restore a replaced address, and secure the account with a new password.
 

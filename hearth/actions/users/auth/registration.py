@@ -72,7 +72,7 @@ FREE_ACCOUNTS_PER_IP = 5
 """Registrations allowed before backoff starts."""
 
 
-@operation("GET", "/auth/registration", any_leader=True, extension=True)
+@operation("GET", "/auth/registration", runs_on="any_leader", extension=True)
 async def get_registration(scope: PublicScope) -> RegistrationOptionsObject:
     """Return the registration mode and the available login methods."""
     runtime = scope.runtime
@@ -94,7 +94,7 @@ async def get_registration(scope: PublicScope) -> RegistrationOptionsObject:
     )
 
 
-@operation("POST", "/auth/register", any_leader=True, extension=True)
+@operation("POST", "/auth/register", runs_on="any_leader", extension=True)
 async def register(scope: PublicScope, body: RegisterForm) -> NewAccountObject:
     """Create an account with an invite or claim link, or without one if registration is open."""
     runtime = scope.runtime
@@ -131,7 +131,7 @@ async def admit_signup(
     return link, is_local
 
 
-@operation("POST", "/auth/claim/check", rate=Rate(20, per=60), any_leader=True, extension=True)
+@operation("POST", "/auth/claim/check", rate=Rate(20, per=60), runs_on="any_leader", extension=True)
 async def check_claim_link(scope: PublicScope, body: ClaimLinkForm) -> ClaimLinkStatusObject:
     """Return whether the link for a new operator still works. The link is not used up."""
     try:
@@ -201,7 +201,6 @@ async def new_user(
     )
 
 
-# On a crash: the callee makes the whole change.
 async def complete_registration(
     scope: PublicScope,
     user: User,
@@ -250,7 +249,7 @@ class NewAccountRows(msgspec.Struct):
     commit: bytes
 
 
-@operation(name="register_member", commits=True)
+@operation(lock="call")
 async def register_member(scope: InviteeScope, code: str, body: NewAccountRows) -> None:
     """Store an account, its membership and the invite's use in one transaction."""
     runtime, rows = scope.runtime, decode_commit(body.commit)

@@ -82,7 +82,9 @@ class Revocation(Struct):
         scope = self.scope
         async with follow_up(scope, *self.steps) as entries:
             store = [*self.store, *entries]
-            await scope.runtime.commit(scope.aggregate, save, self.delete, self.events, store)
+            await scope.runtime.commit(
+                scope.aggregate, save=save, delete=self.delete, events=self.events, store_only=store
+            )
 
 
 async def plan_revocation(
@@ -213,7 +215,7 @@ def _may_have_opened(grant: Grant, token: Token) -> bool:
     return token.method_id == grant.id
 
 
-@operation(name="revoke_bot_access", commits=True)
+@operation(lock="call")
 async def revoke_bot_access(scope: SystemUserScope, access: str) -> None:
     """Revoke a bot's tokens, client secret or interactions endpoint, under the bot's lock."""
     runtime, bot_id = scope.runtime, scope.aggregate.id
@@ -226,13 +228,13 @@ async def revoke_bot_access(scope: SystemUserScope, access: str) -> None:
         # The secret yields tokens for the owner's account.
         granted = await runtime.metadata.get_authorization(application.owner_id, application.id)
         cleared = replace(application, secret_hash=None)
-        await runtime.commit(scope.aggregate, [cleared], [granted] if granted else [], [])
+        await runtime.commit(scope.aggregate, save=[cleared], delete=[granted] if granted else [])
     else:
         cleared = replace(application, interactions_endpoint_url=None)
-        await runtime.commit(scope.aggregate, [cleared], [], [])
+        await runtime.commit(scope.aggregate, save=[cleared])
 
 
-@operation(name="revoke_application_url", commits=True)
+@operation(lock="call")
 async def revoke_application_url(scope: SystemUserScope, url: str, added_at_ms: int) -> None:
     """Remove a redirect or install URL, and end the logins that it may have collected."""
     runtime, metadata = scope.runtime, scope.runtime.metadata
@@ -243,8 +245,8 @@ async def revoke_application_url(scope: SystemUserScope, url: str, added_at_ms: 
     cleared = replace(application, redirect_uris=others)
     if application.custom_install_url == url:
         cleared = replace(cleared, custom_install_url=None)
-    await runtime.commit(scope.aggregate, [cleared], [], [])
+    await runtime.commit(scope.aggregate, save=[cleared])
     while collected := await metadata.list_authorizations_via(
         application.id, url, added_at_ms, AUTHORIZATION_BATCH
     ):
-        await runtime.commit(scope.aggregate, [], collected, [])
+        await runtime.commit(scope.aggregate, delete=collected)

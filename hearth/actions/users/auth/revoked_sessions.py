@@ -40,7 +40,9 @@ async def prune_revocations(runtime: Runtime) -> None:
         await runtime.write([], expired)
 
 
-@operation("POST", "/auth/sessions/ended", rate=Rate(20, per=60), any_leader=True, extension=True)
+@operation(
+    "POST", "/auth/sessions/ended", rate=Rate(20, per=60), runs_on="any_leader", extension=True
+)
 async def check_ended_session(scope: PublicScope, body: SessionStatusForm) -> SessionStatusObject:
     """Return whether an invalid token's session was deliberately revoked."""
     revocation = await scope.runtime.metadata.one_time_link(

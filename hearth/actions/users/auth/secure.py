@@ -22,7 +22,7 @@ MAX_PASSKEY_IDLE_MS = 2 * tickets.PROOF_TTL_S * 1000
 """A passkey that has given the proof was used more recently than this."""
 
 
-@operation("POST", "/users/@me/security/secure", commits=True, per_session=True, extension=True)
+@operation("POST", "/users/@me/security/secure", lock="call", per_session=True, extension=True)
 async def secure_my_account(scope: HumanScope, body: SecureAccountForm) -> SecuredAccountObject:
     """End all other access to the caller's account, and return a new token.
 

@@ -75,7 +75,7 @@ def _network_prefix(address: str) -> str:
 
 
 # On a crash: an outbox entry repeats the step.
-@operation(name="check_login_device")
+@operation()
 async def check_login_device(scope: SystemUserScope, user_id: int, body: SealedBody) -> None:
     """Record a login's device, and send an email if it is new.
 
@@ -146,7 +146,7 @@ def security_email_steps(
     return [Step("send_security_email", params)] if scope.runtime.email.is_enabled else []
 
 
-@operation(name="send_security_email")
+@operation()
 async def send_security_email(scope: SystemUserScope, change: str) -> None:
     """Queue the email about a new password or login method."""
     runtime, is_password = scope.runtime, change == "password"

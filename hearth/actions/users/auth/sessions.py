@@ -48,7 +48,7 @@ async def list_auth_sessions(scope: HumanScope) -> AuthSessionsObject:
     return AuthSessionsObject(user_sessions=rendered)
 
 
-@operation("POST", "/auth/sessions/logout", commits=True, per_session=True, extension=True)
+@operation("POST", "/auth/sessions/logout", lock="call", per_session=True, extension=True)
 async def logout_auth_sessions(scope: HumanScope, body: AuthSessionsLogout) -> None:
     """End some of the caller's login sessions and close their connections.
 
@@ -96,7 +96,7 @@ async def _is_chasing_logins(scope: HumanScope, tokens: list[Token], revoked: li
     return any(event.session_id == own for event in earlier)
 
 
-@operation("POST", "/auth/logout", commits=True, extension=True)
+@operation("POST", "/auth/logout", lock="call", extension=True)
 async def logout(scope: HumanScope) -> None:
     """Revoke the caller's token and close its gateway sessions."""
     plan = await plan_revocation(scope, Trigger.LOGOUT, is_proven=False)

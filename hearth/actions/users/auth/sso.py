@@ -108,7 +108,7 @@ def redirect_uri(origin: str, provider_id: str) -> str:
 # Logging in
 
 
-@operation("POST", "/auth/sso/start", any_leader=True, extension=True)
+@operation("POST", "/auth/sso/start", runs_on="any_leader", extension=True)
 async def start_sso_login(scope: PublicScope, body: SsoStart) -> SsoStarted:
     """Begin a login at a provider."""
     return await _begin_flow(
@@ -116,7 +116,7 @@ async def start_sso_login(scope: PublicScope, body: SsoStart) -> SsoStarted:
     )
 
 
-@operation("POST", "/auth/sso/finish", any_leader=True, extension=True)
+@operation("POST", "/auth/sso/finish", runs_on="any_leader", extension=True)
 async def login_with_sso(scope: PublicScope, body: SsoLogin) -> SsoLoginObject:
     """Finish an SSO login. Users without a linked account get a signup ticket."""
     runtime = scope.runtime
@@ -140,7 +140,7 @@ async def login_with_sso(scope: PublicScope, body: SsoLogin) -> SsoLoginObject:
     return SsoLoginObject(newcomer=newcomer)
 
 
-@operation("POST", "/auth/sso/register", any_leader=True, extension=True)
+@operation("POST", "/auth/sso/register", runs_on="any_leader", extension=True)
 async def register_with_sso(scope: PublicScope, body: SsoRegister) -> NewAccountObject:
     """Create a passwordless account from a signup ticket, if registration allows it."""
     runtime, invite = scope.runtime, body.invite or None
@@ -246,7 +246,6 @@ async def prove_with_sso(scope: HumanScope, body: SsoCallbackForm) -> ProofObjec
     return tickets.issue_proof(scope, method_id=identity.id)
 
 
-# On a crash: the callee makes the whole change.
 @operation("POST", "/users/@me/sso/identities", extension=True)
 async def link_identity(scope: HumanScope, body: SsoCallbackForm) -> IdentityObject:
     """Link the account with which the caller has logged in at a provider."""
@@ -276,7 +275,7 @@ class LinkIdentityRequest(Struct, kw_only=True):
     session: bytes
 
 
-@operation(name="save_identity", commits=True)
+@operation(lock="call")
 async def save_identity(scope: SystemUserScope, body: LinkIdentityRequest) -> None:
     """Store a linked identity, unless the session ended during the provider request."""
     runtime = scope.runtime
@@ -288,13 +287,13 @@ async def save_identity(scope: SystemUserScope, body: LinkIdentityRequest) -> No
     try:
         async with follow_up(scope, *steps) as entries:
             rows = [body.identity, event.row, *entries]
-            await runtime.commit(scope.aggregate, [], [], [event], rows)
+            await runtime.commit(scope.aggregate, events=[event], store_only=rows)
     except ConflictError:
         message = "One of the two accounts is linked already. Unlink it first."
         raise invalid_form((("provider",), "IDENTITY_LINKED", message)) from None
 
 
-@operation("DELETE", "/users/@me/sso/identities/{identity_id}", commits=True, extension=True)
+@operation("DELETE", "/users/@me/sso/identities/{identity_id}", lock="call", extension=True)
 async def unlink_identity(scope: HumanScope, identity_id: int, body: PasswordForm) -> None:
     """Unlink an account at a provider, unless it is managed or the caller's last login method.
 

@@ -34,7 +34,6 @@ class MemberSync(Struct):
     granted: set[int]
 
 
-# On a crash: the callee makes the whole change.
 async def change_identity(runtime: Runtime, change: IdentityChange) -> bool:
     """Store a change to an identity. Return False if another change came first."""
     params = {"user_id": change.after.user_id}
@@ -107,7 +106,7 @@ async def _undo_removal(runtime: Runtime, guild_id: int, user_id: int) -> None:
             return
 
 
-@operation(name="sync_sso_member", needs=P.ADMINISTRATOR, commits=True)
+@operation(needs=P.ADMINISTRATOR, lock="call")
 async def sync_sso_member(scope: GuildScope, user_id: int, body: MemberSync) -> None:
     """Add a member if requested, and set their mapped roles. Deleted roles are ignored."""
     guild_id, roles = scope.guild.id, scope.snapshot.roles

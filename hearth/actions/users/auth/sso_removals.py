@@ -96,7 +96,7 @@ async def list_removals(runtime: Runtime) -> dict[int, set[int]]:
     return pending
 
 
-@operation(name="remove_sso_members", needs=P.ADMINISTRATOR, commits=True)
+@operation(needs=P.ADMINISTRATOR, lock="call")
 async def remove_sso_members(scope: GuildScope, body: MemberRemoval) -> list[int]:
     """Kick members, except the owner, and return them. Too many need a confirmation."""
     ids = sorted({*body.user_ids} - {scope.guild.owner_id})

@@ -103,7 +103,7 @@ async def _replay_creation(scope: ChannelScope, id: str, body: FeedCreate) -> Fe
     "POST",
     "/channels/{channel_id}/feeds",
     needs=P.MANAGE_WEBHOOKS,
-    commits=True,
+    lock="call",
     extension=True,
     retry=Creation(Webhook, _replay_creation),
 )
@@ -143,7 +143,7 @@ async def create_feed(scope: ChannelScope, body: FeedCreate) -> FeedObject:
 
 
 @operation(
-    "PATCH", "/webhooks/{webhook_id}/feed", needs=P.MANAGE_WEBHOOKS, commits=True, extension=True
+    "PATCH", "/webhooks/{webhook_id}/feed", needs=P.MANAGE_WEBHOOKS, lock="call", extension=True
 )
 async def update_feed(scope: WebhookScope, body: FeedPatch) -> FeedObject:
     """Change a feed. The caller takes it over by setting its role, or if it is paused."""

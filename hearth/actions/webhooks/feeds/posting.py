@@ -66,7 +66,7 @@ def get_mentionable_role_id(snapshot: Snapshot, webhook: Webhook, wall_ms: int) 
     return role.id if permissions & P.MENTION_EVERYONE else None
 
 
-@operation(name="post_feed_entry", commits=True)
+@operation(lock="call")
 async def post_feed_entry(scope: FeedScope, body: FeedPost) -> None:
     """Post an entry as a message or a forum post, unless an interrupted check did so."""
     runtime, webhook, channel, entry = scope.runtime, scope.webhook, scope.channel, body.entry
@@ -89,7 +89,7 @@ async def post_feed_entry(scope: FeedScope, body: FeedPost) -> None:
     runtime.webhooks.record_use(webhook.id, runtime.wall_ms())
 
 
-@operation(name="set_feed_avatar", commits=True)
+@operation(lock="call")
 async def set_feed_avatar(scope: FeedScope, body: FeedIcon) -> None:
     """Give a new feed its site's icon, unless a manager has chosen an avatar."""
     if scope.webhook.avatar:

@@ -10,12 +10,10 @@ from hearth.core.bots.commands.models import MAX_STRING_LENGTH, SUBCOMMAND_TYPES
 from hearth.core.ids import MAX_ID
 from hearth.core.serialization import Snowflake
 from hearth.core.validation import FormProblem
-from hearth.core.wire_names import wire_name
 
 Value = str | Number | bool
 
 
-@wire_name("GivenValue")
 class ValueInput(Struct, kw_only=True):
     """An option value. `focused` marks the option being autocompleted."""
 
@@ -25,21 +23,18 @@ class ValueInput(Struct, kw_only=True):
     focused: bool = False
 
 
-@wire_name("GivenSubcommand")
 class SubcommandInput(ValueInput, kw_only=True):
     """A subcommand of a group with its values, or a value of a subcommand."""
 
     options: Annotated[list[ValueInput], Meta(max_length=25)] | None = None
 
 
-@wire_name("GivenOption")
 class OptionInput(ValueInput, kw_only=True):
     """A value, a subcommand or a group of a command."""
 
     options: Annotated[list[SubcommandInput], Meta(max_length=25)] | None = None
 
 
-@wire_name("GivenCommand")
 class CommandInput(Struct, kw_only=True):
     """A command invocation. `target_id` is the user or message for a context menu command."""
 

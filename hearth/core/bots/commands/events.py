@@ -5,11 +5,9 @@ from typing import Any
 from hearth.core.bots.commands.models import CommandPermissions, permissions_object
 from hearth.core.events.base import USERS_ONLY_INTENT, Event, EventContext, event, guild_id_field
 from hearth.core.users.events import UserEvent
-from hearth.core.wire_names import wire_name
 
 
 @event("GUILD_APPLICATION_COMMAND_INDEX_UPDATE", intent=USERS_ONLY_INTENT)
-@wire_name("CommandIndexUpdate")
 class CommandIndexUpdate(Event):
     """A guild's commands or their permissions changed. Clients reload the index."""
 
@@ -18,7 +16,6 @@ class CommandIndexUpdate(Event):
 
 
 @event("APPLICATION_COMMAND_PERMISSIONS_UPDATE", to="user")
-@wire_name("CommandPermissionsUpdate")
 class CommandPermissionsUpdate(UserEvent):
     """A guild changed a command's permissions. Sent only to the command's bot."""
 

@@ -23,7 +23,6 @@ from hearth.core.bots.file_types import normalize_file_types
 from hearth.core.guilds.forms import Locale
 from hearth.core.serialization import Bits, Form, Snowflake
 from hearth.core.validation import FormProblem
-from hearth.core.wire_names import wire_name
 
 MAX_COMMANDS_BY_TYPE = {CommandType.SLASH: 100, CommandType.USER: 15, CommandType.MESSAGE: 15}
 """Command limits per application and type, applied globally and in each guild."""
@@ -61,7 +60,6 @@ class ChoiceForm(Struct, kw_only=True):
     value: Annotated[str, Meta(max_length=100)] | Number
 
 
-@wire_name("OptionForm")
 class CommandOptionForm(Struct, kw_only=True):
     """An option. Fields that its type does not have are ignored, because libraries send them."""
 
@@ -147,7 +145,6 @@ class CommandCreate(CommandPatch, kw_only=True):
         return self.type or CommandType.SLASH, self.name
 
 
-@wire_name("CommandOfList")
 class BulkCommandForm(CommandCreate, kw_only=True):
     """A command in the body of bulk_set_application_commands. With `id`, it can get a new name."""
 

@@ -128,7 +128,6 @@ class CommandOverwrite(Struct, frozen=True, gc=False):
     permission: bool
 
 
-@wire_name("CommandPermissions")
 class CommandPermissions(Struct, frozen=True, gc=False, kw_only=True):
     """A guild's overwrites for one command, or for all commands of an application.
 

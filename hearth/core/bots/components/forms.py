@@ -9,7 +9,6 @@ from msgspec import Meta, Struct
 from hearth.core.bots.file_types import normalize_file_types
 from hearth.core.guilds.roles import Color
 from hearth.core.serialization import Snowflake
-from hearth.core.wire_names import wire_name
 
 MAX_COMPONENTS = 40
 """Maximum number of components of a version 2 message, nested ones included."""
@@ -241,7 +240,6 @@ class Thumbnail(Component, kw_only=True, tag=11):
     spoiler: bool | None = None
 
 
-@wire_name("Section")
 class SectionComponent(Component, kw_only=True, tag=9):
     """Up to three text displays next to a button, overflow menu or thumbnail."""
 
@@ -353,7 +351,6 @@ ChoiceComponent = SelectMenu | FileUpload | RadioGroup | CheckboxGroup
 Input = TextInput | AnySelect | FileUpload | RadioGroup | CheckboxGroup | Checkbox
 
 
-@wire_name("Label")
 class LabelComponent(Component, kw_only=True, tag=18):
     """A modal input with its label."""
 

@@ -10,7 +10,6 @@ from msgspec import Raw
 
 from hearth.core.events.base import USERS_ONLY_INTENT, EventContext, event
 from hearth.core.users.events import UserEvent
-from hearth.core.wire_names import wire_name
 
 REASON_TIMEOUT = 2
 """The `reason_code` for a bot that did not respond in time."""
@@ -26,7 +25,6 @@ class PrerenderedEvent(UserEvent):
 
 
 @event("INTERACTION_CREATE", to="user")
-@wire_name("InteractionCreate")
 class InteractionCreate(PrerenderedEvent):
     """A user used a command, component or modal of the bot. The user gets `id` and `nonce`."""
 
@@ -38,7 +36,6 @@ class InteractionCreate(PrerenderedEvent):
 
 
 @event("INTERACTION_SUCCESS", intent=USERS_ONLY_INTENT, to="user")
-@wire_name("InteractionSuccess")
 class InteractionSuccess(UserEvent):
     """The bot responded to the user's interaction."""
 
@@ -50,7 +47,6 @@ class InteractionSuccess(UserEvent):
 
 
 @event("INTERACTION_FAILURE", intent=USERS_ONLY_INTENT, to="user")
-@wire_name("InteractionFailure")
 class InteractionFailure(InteractionSuccess):
     """The bot did not respond to the user's interaction in time, or is `offline`."""
 
@@ -61,13 +57,11 @@ class InteractionFailure(InteractionSuccess):
 
 
 @event("INTERACTION_MODAL_CREATE", intent=USERS_ONLY_INTENT, to="user")
-@wire_name("InteractionModalCreate")
 class InteractionModalCreate(PrerenderedEvent):
     """The bot responded to the user's interaction with a modal."""
 
 
 @event("APPLICATION_COMMAND_AUTOCOMPLETE_RESPONSE", intent=USERS_ONLY_INTENT, to="user")
-@wire_name("AutocompleteResponse")
 class AutocompleteResponse(PrerenderedEvent):
     """The bot suggests values for the option that the user is typing."""
 
@@ -75,21 +69,18 @@ class AutocompleteResponse(PrerenderedEvent):
 # Ephemeral events reuse other events' names, so they are not registered in `EVENTS`.
 
 
-@wire_name("EphemeralCreate")
 class EphemeralCreate(PrerenderedEvent):
     """A bot sent the user an ephemeral message."""
 
     name, intent, to = "MESSAGE_CREATE", USERS_ONLY_INTENT, "user"
 
 
-@wire_name("EphemeralUpdate")
 class EphemeralUpdate(PrerenderedEvent):
     """A bot edited an ephemeral message."""
 
     name, intent, to = "MESSAGE_UPDATE", USERS_ONLY_INTENT, "user"
 
 
-@wire_name("EphemeralDelete")
 class EphemeralDelete(PrerenderedEvent):
     """A bot deleted an ephemeral message."""
 

@@ -14,7 +14,6 @@ from hearth.core.messages.models import AttachmentRequests
 from hearth.core.serialization import Bits, Form, Nonce, Snowflake, skipping_null
 from hearth.core.validation import FormProblem
 from hearth.core.webhooks.models import WebhookEdit, WebhookExecute
-from hearth.core.wire_names import wire_name
 
 MAX_CHOICES = 25
 """Maximum number of autocomplete choices."""
@@ -105,7 +104,6 @@ class BaseCallback(Form, kw_only=True, tag_field="type"):
     """The base for a bot's initial response."""
 
 
-@wire_name("MessageAnswer")
 class MessageCallback(BaseCallback, kw_only=True, tag=4):
     """The bot responds with a new message."""
 
@@ -116,26 +114,22 @@ class MessageCallback(BaseCallback, kw_only=True, tag=4):
         return _data_problems(self.data)
 
 
-@wire_name("Deferral")
 class DeferredData(Struct, kw_only=True):
     """The `data` of a deferred message. Only the EPHEMERAL flag is used."""
 
     flags: Bits | None = None
 
 
-@wire_name("DeferredMessageAnswer")
 class DeferredMessageCallback(BaseCallback, kw_only=True, tag=5):
     """The bot shows that it is thinking, and sends the message later."""
 
     data: DeferredData | None = None
 
 
-@wire_name("DeferredUpdateAnswer")
 class DeferredUpdateCallback(BaseCallback, kw_only=True, tag=6):
     """The bot acknowledges a component interaction, and may edit its message later."""
 
 
-@wire_name("UpdateAnswer")
 class UpdateCallback(BaseCallback, kw_only=True, tag=7):
     """The bot edits the message with the component."""
 
@@ -146,14 +140,12 @@ class UpdateCallback(BaseCallback, kw_only=True, tag=7):
         return _data_problems(self.data)
 
 
-@wire_name("Choices")
 class AutocompleteChoices(Struct, kw_only=True):
     """The values that a bot suggests."""
 
     choices: Annotated[list[ChoiceForm], skipping_null(MAX_CHOICES)] | None = None
 
 
-@wire_name("ChoicesAnswer")
 class AutocompleteCallback(BaseCallback, kw_only=True, tag=8):
     """The bot responds with autocomplete choices."""
 
@@ -173,7 +165,6 @@ class AutocompleteCallback(BaseCallback, kw_only=True, tag=8):
                 yield path, "NUMBER_TYPE_MAX", f"Must be between {-(1 << 53)} and {1 << 53}."
 
 
-@wire_name("ModalAnswer")
 class ModalCallback(BaseCallback, kw_only=True, tag=9):
     """The bot opens a modal."""
 

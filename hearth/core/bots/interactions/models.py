@@ -7,7 +7,6 @@ from msgspec import UNSET, Struct, UnsetType
 
 from hearth.core.bots.interactions.message_metadata import InteractionRecord
 from hearth.core.messages.models import MessageObject
-from hearth.core.wire_names import wire_name
 
 TOKEN_TTL_MS = 15 * 60_000
 """Time from the start of an interaction until its token expires."""
@@ -32,7 +31,6 @@ class CallbackType(IntEnum):
     MODAL = 9
 
 
-@wire_name("Interaction")
 class Interaction(Struct, frozen=True, gc=False, kw_only=True):
     """An interaction, stored once it is acknowledged.
 
@@ -57,7 +55,6 @@ class Interaction(Struct, frozen=True, gc=False, kw_only=True):
         return _decode_record(self.record)
 
 
-@wire_name("EphemeralMessage")
 class EphemeralMessage(Struct, frozen=True, gc=False, kw_only=True):
     """A message visible only to `user_id`. `record` uses the message log's encoding."""
 
@@ -68,7 +65,6 @@ class EphemeralMessage(Struct, frozen=True, gc=False, kw_only=True):
     record: bytes
 
 
-@wire_name("AnsweredObject")
 class CallbackInteractionObject(Struct, gc=False, kw_only=True):
     """The interaction in the response to a callback."""
 

@@ -4,13 +4,10 @@ from typing import Literal
 
 from msgspec import Struct
 
-from hearth.core.wire_names import wire_name
-
 ConsentChoice = Literal["none", "new", "all"]
 """Which of a user's messages may be shown. The default, `new`, means those written in public."""
 
 
-@wire_name("ArchiveConsent")
 class ArchiveConsent(Struct, frozen=True, gc=False, kw_only=True):
     """A user's `ConsentChoice` for one guild."""
 

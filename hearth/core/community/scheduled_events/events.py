@@ -11,13 +11,11 @@ from hearth.core.community.scheduled_events.objects import (
 from hearth.core.events.base import USERS_ONLY_INTENT, Event, EventContext, Intent, event
 from hearth.core.notifications.push.ports import Notification
 from hearth.core.users.events import UserEvent
-from hearth.core.wire_names import wire_name
 
 _INTENT = Intent.GUILD_SCHEDULED_EVENTS
 
 
 @event("GUILD_SCHEDULED_EVENT_CREATE", intent=_INTENT, to="place")
-@wire_name("ScheduledEventCreate")
 class ScheduledEventCreate(Event):
     """An event was scheduled, or its channel became visible."""
 
@@ -37,7 +35,6 @@ class ScheduledEventCreate(Event):
 
 
 @event("GUILD_SCHEDULED_EVENT_UPDATE", intent=_INTENT, to="place")
-@wire_name("ScheduledEventUpdate")
 class ScheduledEventUpdate(ScheduledEventCreate):
     """An event changed, started, ended, or went on to the next date of its series."""
 
@@ -46,13 +43,11 @@ class ScheduledEventUpdate(ScheduledEventCreate):
 
 
 @event("GUILD_SCHEDULED_EVENT_DELETE", intent=_INTENT, to="place")
-@wire_name("ScheduledEventDelete")
 class ScheduledEventDelete(ScheduledEventCreate):
     """An event was deleted, or its channel is not visible anymore."""
 
 
 @event("GUILD_SCHEDULED_EVENT_EXCEPTION_CREATE", intent=_INTENT, to="place")
-@wire_name("EventExceptionCreate")
 class EventExceptionCreate(Event):
     """One occurrence of a series was moved or canceled."""
 
@@ -72,19 +67,16 @@ class EventExceptionCreate(Event):
 
 
 @event("GUILD_SCHEDULED_EVENT_EXCEPTION_UPDATE", intent=_INTENT, to="place")
-@wire_name("EventExceptionUpdate")
 class EventExceptionUpdate(EventExceptionCreate):
     """The exception of an occurrence changed."""
 
 
 @event("GUILD_SCHEDULED_EVENT_EXCEPTION_DELETE", intent=_INTENT, to="place")
-@wire_name("EventExceptionDelete")
 class EventExceptionDelete(EventExceptionCreate):
     """An occurrence was restored to its regular schedule."""
 
 
 @event("GUILD_SCHEDULED_EVENT_USER_ADD", intent=_INTENT, to="place")
-@wire_name("AttendeeAdd")
 class AttendeeAdd(Event):
     """A member attends an event, or one occurrence of it."""
 
@@ -102,13 +94,11 @@ class AttendeeAdd(Event):
 
 
 @event("GUILD_SCHEDULED_EVENT_USER_REMOVE", intent=_INTENT, to="place")
-@wire_name("AttendeeRemove")
 class AttendeeRemove(AttendeeAdd):
     """A member withdrew their RSVP, or declined one occurrence."""
 
 
 @event("GUILD_SCHEDULED_EVENT_REMINDER", intent=USERS_ONLY_INTENT, to="user")
-@wire_name("EventReminder")
 class EventReminder(UserEvent):
     """An event that the user attends starts soon, or has started."""
 

@@ -5,7 +5,6 @@ from typing import Final
 from msgspec import Struct
 
 from hearth.core.ids import raw_id
-from hearth.core.wire_names import wire_name
 
 STAGE: Final = 1
 VOICE: Final = 2
@@ -58,7 +57,6 @@ class EventException(Struct, frozen=True, gc=False, kw_only=True, omit_defaults=
         return raw_id(self.original_ms)
 
 
-@wire_name("ScheduledEvent")
 class ScheduledEvent(Struct, frozen=True, gc=False, kw_only=True):
     """A guild event. Snapshots hold only scheduled and active ones.
 
@@ -105,7 +103,6 @@ class ScheduledEvent(Struct, frozen=True, gc=False, kw_only=True):
         return self.status in (SCHEDULED, ACTIVE)
 
 
-@wire_name("Attendance")
 class Attendance(Struct, frozen=True, gc=False, kw_only=True):
     """A member's RSVP, which is deleted when the member leaves.
 

@@ -5,7 +5,6 @@ from hashlib import sha256
 from msgspec import Struct
 
 from hearth.core.ids import raw_ms
-from hearth.core.wire_names import wire_name
 
 STARTING, LIVE, PAUSED, OFF, FINISHED = "starting", "live", "paused", "off", "finished"
 
@@ -73,7 +72,6 @@ class Agreement(Struct, frozen=True, gc=False):
     accepted: tuple[Difference, ...] = ()
 
 
-@wire_name("BridgedChannel")
 class BridgedChannel(Struct, frozen=True, gc=False, kw_only=True):
     """A channel that the owner has picked. It outlives the channel, because its webhook does."""
 
@@ -128,7 +126,6 @@ class BridgedChannel(Struct, frozen=True, gc=False, kw_only=True):
         return 2 * raw_ms(self.resumed_id)
 
 
-@wire_name("BridgeStream")
 class BridgeStream(Struct, frozen=True, gc=False, kw_only=True):
     """A bridged channel or one of its threads, and the last remote message read in it."""
 
@@ -138,7 +135,6 @@ class BridgeStream(Struct, frozen=True, gc=False, kw_only=True):
     last_id: int = 0
 
 
-@wire_name("BridgeTitle")
 class BridgeTitle(Struct, frozen=True, gc=False, kw_only=True):
     """The side that started a thread, and the last title from there that was handled."""
 
@@ -154,7 +150,6 @@ def digest_title(title: str) -> str:
     return sha256(title.encode(errors="replace")).hexdigest()[:16]
 
 
-@wire_name("BridgePair")
 class BridgePair(Struct, frozen=True, gc=False, kw_only=True):
     """A message's local and remote ID. It is stored before the copy is made.
 
@@ -174,7 +169,6 @@ class BridgePair(Struct, frozen=True, gc=False, kw_only=True):
     removed: bool = False
 
 
-@wire_name("BridgeChange")
 class BridgeChange(Struct, frozen=True, gc=False, kw_only=True):
     """A local message that must be compared with its copy. The queue holds no content."""
 
@@ -186,7 +180,6 @@ class BridgeChange(Struct, frozen=True, gc=False, kw_only=True):
     """Whether the message was deleted or withdrawn. That goes first, even during a pause."""
 
 
-@wire_name("BridgeMember")
 class BridgeMember(Struct, frozen=True, gc=False, kw_only=True):
     """An imported author as last seen on Discord, so that leaving it lifts no timeout or mute."""
 
@@ -196,7 +189,6 @@ class BridgeMember(Struct, frozen=True, gc=False, kw_only=True):
     is_banned: bool = False
 
 
-@wire_name("BridgeConsent")
 class BridgeConsent(Struct, frozen=True, gc=False, kw_only=True):
     """Whether a user's messages cross. Text from before the choice never does."""
 

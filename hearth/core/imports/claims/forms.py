@@ -6,13 +6,11 @@ from msgspec import Meta, Struct
 
 from hearth.core.serialization import Snowflake
 from hearth.core.users.models import UserObject
-from hearth.core.wire_names import wire_name
 
 Name = Annotated[str, Meta(max_length=100)]
 Secret = Annotated[str, Meta(max_length=500)]
 
 
-@wire_name("VisitorAsked")
 class ClaimGreetingForm(Struct, kw_only=True):
     """Body of greet_imported_author: a personal `link`, or the `username` to send one to."""
 
@@ -20,7 +18,6 @@ class ClaimGreetingForm(Struct, kw_only=True):
     username: Name = ""
 
 
-@wire_name("claims.GreetingObject")
 class ClaimGreetingObject(Struct, kw_only=True):
     """The response to a visitor: whether the bot sends links, and the author of their link."""
 
@@ -29,7 +26,6 @@ class ClaimGreetingObject(Struct, kw_only=True):
     author: UserObject | None = None
 
 
-@wire_name("ClaimAsked")
 class ClaimForm(Struct, kw_only=True):
     """Body of claim_imported_author.
 
@@ -131,7 +127,6 @@ class AuthorsObject(Struct, kw_only=True):
     invitation: InvitationObject
 
 
-@wire_name("AuthorStep")
 class AuthorActionForm(Struct, kw_only=True):
     """Body of steer_imported_author. `assign` and `decline` need the `user_id`."""
 
@@ -139,7 +134,6 @@ class AuthorActionForm(Struct, kw_only=True):
     user_id: Snowflake | None = None
 
 
-@wire_name("AuthorStepped")
 class AuthorActionResult(Struct, kw_only=True):
     """The `url` of a personal link, or the names of what `restore` granted and skipped."""
 
@@ -148,7 +142,6 @@ class AuthorActionResult(Struct, kw_only=True):
     skipped: list[str] = []
 
 
-@wire_name("InvitationStep")
 class InvitationActionForm(Struct, kw_only=True):
     """Body of steer_invitation. `post` needs `channel_id` and `content`, `set_bot` a `token`."""
 

@@ -26,7 +26,6 @@ class ImportOrigin(Struct, frozen=True, gc=False, kw_only=True):
     invite_code: str | None = None
 
 
-@wire_name("ImportedAuthor")
 class ImportedAuthor(Struct, frozen=True, gc=False, kw_only=True):
     """A user or bot in an imported guild.
 
@@ -51,7 +50,6 @@ class ImportedAuthor(Struct, frozen=True, gc=False, kw_only=True):
     state: int = PRESENT
 
 
-@wire_name("FormerAccess")
 class FormerAccess(Struct, frozen=True, gc=False, kw_only=True):
     """An author's overwrite in a channel, or their membership in a private `thread`."""
 
@@ -86,7 +84,6 @@ class AuthorReassignment(Struct, frozen=True, gc=False, array_like=True):
     mentioned: bool
 
 
-@wire_name("ClaimRequest")
 class ClaimRequest(Struct, frozen=True, gc=False, kw_only=True):
     """A claim awaiting an administrator. It has a `proof` if only a ban is blocking it."""
 
@@ -98,7 +95,6 @@ class ClaimRequest(Struct, frozen=True, gc=False, kw_only=True):
     proof: str | None = None
 
 
-@wire_name("ClaimSecret")
 class ClaimSecret(Struct, frozen=True, gc=False, kw_only=True):
     """The keyed hash of an author's newest code or personal link (`kind`).
 
@@ -116,7 +112,6 @@ class ClaimSecret(Struct, frozen=True, gc=False, kw_only=True):
     """The administrator who got the link. It works only while they are one."""
 
 
-@wire_name("AuthorSweep")
 class AuthorSweep(Struct, frozen=True, gc=False, kw_only=True):
     """A change to an author's claim or state that has not been applied to messages yet.
 
@@ -129,7 +124,6 @@ class AuthorSweep(Struct, frozen=True, gc=False, kw_only=True):
     user_id: int | None = None
 
 
-@wire_name("Objection")
 class Objection(Struct, frozen=True, gc=False, kw_only=True):
     """A deletion request, and the `state` that future imports give that user.
 

@@ -50,7 +50,6 @@ class DmChannelDelete(DmChannelCreate):
 
 
 @event("CHANNEL_RECIPIENT_ADD", intent=USERS_ONLY_INTENT, to="channel", to_others=True)
-@wire_name("ChannelRecipientAdd")
 class ChannelRecipientAdd(Event):
     """A user was added to a group DM. The user's own sessions get CHANNEL_CREATE instead."""
 
@@ -70,6 +69,5 @@ class ChannelRecipientAdd(Event):
 
 
 @event("CHANNEL_RECIPIENT_REMOVE", intent=USERS_ONLY_INTENT, to="channel", to_others=True)
-@wire_name("ChannelRecipientRemove")
 class ChannelRecipientRemove(ChannelRecipientAdd):
     """A user left a group DM or was removed from it."""

@@ -10,13 +10,11 @@ from hearth.core.guilds.members import Member, Nick
 from hearth.core.serialization import Form, Snowflake, timestamp
 from hearth.core.users.models import User, UserObject, user_json
 from hearth.core.validation import FormProblem
-from hearth.core.wire_names import wire_name
 
 MAX_GROUP_RECIPIENTS = 10
 """Maximum users in a group DM, with its owner."""
 
 
-@wire_name("Recipient")
 class Recipient(Struct, frozen=True, gc=False, kw_only=True):
     """A user in a DM. `open` indicates whether the channel is in their list."""
 
@@ -52,7 +50,6 @@ def as_member(recipient: Recipient) -> Member:
 # Responses
 
 
-@wire_name("PrivateChannelObject")
 class DmChannelObject(Struct, gc=False, kw_only=True):
     """A DM or group DM as one user sees it. `recipients` are the others.
 
@@ -97,7 +94,6 @@ def dm_channel_object(
 # Requests
 
 
-@wire_name("PrivateChannelCreate")
 class DmCreateForm(Form, kw_only=True):
     """Request body for create_dm. Bots send `recipient_id`, and user clients send `recipients`.
 

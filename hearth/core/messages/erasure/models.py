@@ -36,7 +36,6 @@ class RetainedTitle(Struct, frozen=True, gc=False, kw_only=True):
     name: str
 
 
-@wire_name("ErasedMessage")
 class ErasedMessage(Struct, frozen=True, gc=False, kw_only=True):
     """A message that its author or an operator deleted. A restore deletes it again."""
 
@@ -44,7 +43,6 @@ class ErasedMessage(Struct, frozen=True, gc=False, kw_only=True):
     id: int
 
 
-@wire_name("Erasure")
 class Erasure(Struct, frozen=True, gc=False, kw_only=True):
     """The finished step of an account's deletion: NAMELESS, or ERASED after a purge."""
 

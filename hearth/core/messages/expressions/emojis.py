@@ -6,12 +6,10 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 
 from hearth.core.serialization import Snowflake
 from hearth.core.users.models import User, UserObject, user_json
-from hearth.core.wire_names import wire_name
 
 MAX_EMOJI_BYTES = 256 * 1024
 
 
-@wire_name("Emoji")
 class Emoji(Struct, frozen=True, gc=False, kw_only=True):
     """An emoji of a guild. If `roles` is not empty, only they may use it. `user_id` created it."""
 
@@ -26,7 +24,6 @@ class Emoji(Struct, frozen=True, gc=False, kw_only=True):
     require_colons: bool = True
 
 
-@wire_name("EmojiImage")
 class EmojiImage(Struct, frozen=True, gc=False, kw_only=True):
     """The image of an emoji as early versions stored it. Today it is an `Asset`."""
 

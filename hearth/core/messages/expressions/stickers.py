@@ -6,7 +6,6 @@ from typing import Annotated, Any
 from msgspec import UNSET, Meta, Struct, UnsetType
 
 from hearth.core.users.models import User, UserObject, user_json
-from hearth.core.wire_names import wire_name
 
 MAX_STICKER_BYTES = 512 << 10
 MAX_STICKER_SIDE = 320
@@ -18,7 +17,6 @@ PNG, APNG, GIF = 1, 2, 4
 """Format types. 3 is Lottie, which is not supported."""
 
 
-@wire_name("Sticker")
 class Sticker(Struct, frozen=True, gc=False, kw_only=True):
     """A sticker of a guild. `tags` names a related emoji, `user_id` created it."""
 

@@ -2,10 +2,7 @@
 
 from msgspec import Struct
 
-from hearth.core.wire_names import wire_name
 
-
-@wire_name("Asset")
 class Asset(Struct, frozen=True, gc=False, kw_only=True):
     """Maps a CDN URL to a blob. The row is deleted with any of its owners.
 

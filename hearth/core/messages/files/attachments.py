@@ -18,7 +18,6 @@ from hearth.core.messages.files.filenames import display_filename, url_filename
 from hearth.core.messages.files.media_headers import MediaInfo
 from hearth.core.ports.preconditions import StorageQuota
 from hearth.core.serialization import Snowflake
-from hearth.core.wire_names import wire_name
 
 MAX_ATTACHMENTS = 10
 """Maximum files per message."""
@@ -59,7 +58,6 @@ UNCONFIRMED_READER = 1
 """Nobody's ID. It hides a file that a repair took from a backup, until its message is found."""
 
 
-@wire_name("StoredFile")
 class StoredFile(Struct, frozen=True, gc=False, kw_only=True):
     """The row that maps an attachment URL to its blob.
 
@@ -81,7 +79,6 @@ class StoredFile(Struct, frozen=True, gc=False, kw_only=True):
     reader_id: int | None = None
 
 
-@wire_name("PendingUpload")
 class PendingUpload(MediaInfo, frozen=True, gc=False, kw_only=True):
     """An upload that is sent before its message. `blob` is None until the bytes have arrived."""
 
@@ -115,7 +112,6 @@ class PendingUpload(MediaInfo, frozen=True, gc=False, kw_only=True):
         return self.received_bytes if self.blob is None else self.length
 
 
-@wire_name("UploadPart")
 class UploadPart(Struct, frozen=True, gc=False, kw_only=True):
     """An encrypted range of an unfinished upload."""
 
@@ -284,7 +280,6 @@ def _signature(key: bytes, path: str, until: int, since: int) -> str:
 # Files that are sent before their message (discord-userdoccers, "Cloud uploads")
 
 
-@wire_name("UploadWish")
 class UploadRequest(Struct, kw_only=True):
     """A file that the client is about to send."""
 
@@ -299,7 +294,6 @@ class UploadsCreate(Struct, kw_only=True):
     files: Annotated[list[UploadRequest], Meta(min_length=1, max_length=MAX_ATTACHMENTS)]
 
 
-@wire_name("UploadPlace")
 class UploadTargetObject(Struct, gc=False, kw_only=True):
     """The URL to upload a file to, and the name by which a message refers to it."""
 
@@ -308,7 +302,6 @@ class UploadTargetObject(Struct, gc=False, kw_only=True):
     id: str | int | UnsetType = UNSET
 
 
-@wire_name("UploadPlaces")
 class UploadTargetsObject(Struct, gc=False, kw_only=True):
     """One upload target per file, in request order."""
 

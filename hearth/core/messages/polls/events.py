@@ -3,11 +3,9 @@
 from typing import Any
 
 from hearth.core.events.base import Event, EventContext, Intent, event, guild_id_field
-from hearth.core.wire_names import wire_name
 
 
 @event("MESSAGE_POLL_VOTE_ADD", intent=Intent.GUILD_MESSAGE_POLLS, to="messages")
-@wire_name("PollVoteAdd")
 class PollVoteAdd(Event):
     """A user voted for an answer. Each answer has an event of its own."""
 
@@ -31,6 +29,5 @@ class PollVoteAdd(Event):
 
 
 @event("MESSAGE_POLL_VOTE_REMOVE", intent=Intent.GUILD_MESSAGE_POLLS, to="messages")
-@wire_name("PollVoteRemove")
 class PollVoteRemove(PollVoteAdd):
     """A user removed their vote for an answer."""

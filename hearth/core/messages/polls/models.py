@@ -15,7 +15,6 @@ from hearth.core.messages.reactions import ReactionEmoji, ReactionEmojiObject, r
 from hearth.core.serialization import Snowflake, encode, timestamp
 from hearth.core.users.models import UserObject
 from hearth.core.validation import FormProblem
-from hearth.core.wire_names import wire_name
 
 MAX_ANSWERS = 10
 """Maximum answers per poll."""
@@ -69,7 +68,6 @@ class Poll(Struct, frozen=True, gc=False, array_like=True, kw_only=True):
         return self.counts is None and wall_ms < self.ends_at_ms
 
 
-@wire_name("OpenPoll")
 class OpenPoll(Struct, frozen=True, gc=False, kw_only=True):
     """A poll that has no result message yet, and the time at which it gets one."""
 
@@ -241,7 +239,6 @@ class PollCreate(Struct, kw_only=True):
                 yield ("poll", "answers", index, "poll_media", "text"), *required
 
 
-@wire_name("Vote")
 class PollVoteForm(Struct, kw_only=True):
     """Request body for create_poll_vote: all answers that the caller chooses."""
 

@@ -7,11 +7,9 @@ from msgspec import Raw
 from hearth.core.events.base import USERS_ONLY_INTENT, EventContext, event
 from hearth.core.notifications.push.ports import Notification
 from hearth.core.users.events import UserEvent
-from hearth.core.wire_names import wire_name
 
 
 @event("SAVED_MESSAGE_CREATE", intent=USERS_ONLY_INTENT, to="user")
-@wire_name("SavedMessageCreate")
 class SavedMessageCreate(UserEvent):
     """The user saved a message, or changed its reminder."""
 
@@ -23,7 +21,6 @@ class SavedMessageCreate(UserEvent):
 
 
 @event("SAVED_MESSAGE_DELETE", intent=USERS_ONLY_INTENT, to="user")
-@wire_name("SavedMessageDelete")
 class SavedMessageDelete(UserEvent):
     """The user removed a saved message."""
 
@@ -35,7 +32,6 @@ class SavedMessageDelete(UserEvent):
 
 
 @event("MESSAGE_REMINDER_DUE", intent=USERS_ONLY_INTENT, to="user")
-@wire_name("MessageReminderDue")
 class MessageReminderDue(SavedMessageCreate):
     """The time of a reminder has come."""
 

@@ -7,7 +7,6 @@ from msgspec import UNSET, Struct, UnsetType
 from hearth.core.messages.models import MessageObject
 from hearth.core.serialization import Form, parse_timestamp, timestamp
 from hearth.core.validation import FormProblem
-from hearth.core.wire_names import wire_name
 
 MAX_SAVED_MESSAGES = 200
 """Maximum saved messages per user."""
@@ -15,7 +14,6 @@ MAX_SAVED_MESSAGES = 200
 MAX_SUMMARY_LENGTH = 100
 
 
-@wire_name("SavedMessage")
 class SavedMessage(Struct, frozen=True, gc=False, kw_only=True):
     """A message that a user saved. `due_at_ms` is the time of the reminder, if there is one.
 

@@ -6,11 +6,9 @@ from hearth.core.events.base import USERS_ONLY_INTENT, EventContext, event
 from hearth.core.messages.scheduled.models import ScheduledMessageObject
 from hearth.core.notifications.push.ports import Notification
 from hearth.core.users.events import UserEvent
-from hearth.core.wire_names import wire_name
 
 
 @event("SCHEDULED_MESSAGE_UPDATE", intent=USERS_ONLY_INTENT, to="user")
-@wire_name("ScheduledMessageUpdate")
 class ScheduledMessageUpdate(UserEvent):
     """A message was scheduled or edited, or the server postponed it."""
 
@@ -21,7 +19,6 @@ class ScheduledMessageUpdate(UserEvent):
 
 
 @event("SCHEDULED_MESSAGE_REFUSED", intent=USERS_ONLY_INTENT, to="user")
-@wire_name("ScheduledMessageRefused")
 class ScheduledMessageRefused(ScheduledMessageUpdate):
     """The server could not send a message. It waits until its author changes it."""
 
@@ -30,7 +27,6 @@ class ScheduledMessageRefused(ScheduledMessageUpdate):
 
 
 @event("SCHEDULED_MESSAGE_DELETE", intent=USERS_ONLY_INTENT, to="user")
-@wire_name("ScheduledMessageDelete")
 class ScheduledMessageDelete(UserEvent):
     """A scheduled message was sent or deleted."""
 

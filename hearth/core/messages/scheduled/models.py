@@ -14,7 +14,6 @@ from hearth.core.messages.models import (
 )
 from hearth.core.serialization import Form, Nonce, Snowflake, parse_timestamp, timestamp
 from hearth.core.validation import FormProblem
-from hearth.core.wire_names import wire_name
 
 MAX_SCHEDULED_MESSAGES = 100
 """Maximum waiting messages per user."""
@@ -23,7 +22,6 @@ NONCES_SETTING = 17
 """The kind of `UserSetting` in which earlier versions stored the nonces of scheduled messages."""
 
 
-@wire_name("ScheduledMessage")
 class ScheduledMessage(Struct, frozen=True, gc=False, kw_only=True):
     """A scheduled message. If it has an error, it is on hold until its author edits it.
 
@@ -57,7 +55,6 @@ class ScheduledForm(MessageCreateForm, kw_only=True):
     """Whether it was written for fewer people than a bridge to Discord would reach."""
 
 
-@wire_name("ScheduledLogin")
 class ScheduledLogin(Struct, frozen=True, gc=False, kw_only=True):
     """The login session that last wrote a scheduled message. `login` is the hash of its token."""
 

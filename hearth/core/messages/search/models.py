@@ -12,7 +12,6 @@ from hearth.core.messages.models import MessageObject
 from hearth.core.serialization import Form, Snowflake
 from hearth.core.threads.models import ThreadMemberObject, ThreadObject
 from hearth.core.validation import FormProblem
-from hearth.core.wire_names import wire_name
 
 Ids = Annotated[list[Snowflake], Meta(max_length=100)]
 Texts = Annotated[list[Annotated[str, Meta(max_length=256)]], Meta(max_length=100)]
@@ -125,7 +124,6 @@ class FoundMessageObject(MessageObject, gc=False, kw_only=True):
     hit: bool = True
 
 
-@wire_name("FoundObject")
 class SearchResultsObject(Struct, gc=False, kw_only=True):
     """A page of results, each message in a list of its own. At most 10,000 results are counted.
 

@@ -10,7 +10,6 @@ from hearth.core.guilds.display_names import name_limits
 from hearth.core.serialization import Form, Snowflake
 from hearth.core.users.models import UserObject
 from hearth.core.validation import FormProblem
-from hearth.core.wire_names import wire_name
 
 
 class Trigger(IntEnum):
@@ -66,7 +65,6 @@ class RuleAction(Struct, frozen=True, gc=False, kw_only=True, omit_defaults=True
     duration_s: int = 0
 
 
-@wire_name("AutomodRule")
 class AutomodRule(Struct, frozen=True, gc=False, kw_only=True):
     """An automod rule. Alerts quote only channels that its last editor, `editor_id`, can read.
 
@@ -111,7 +109,6 @@ class ActionMetadataObject(Struct, gc=False, kw_only=True):
     duration_seconds: int | UnsetType = UNSET
 
 
-@wire_name("ActionObject")
 class AutomodActionObject(Struct, gc=False, kw_only=True):
     """An action in responses and events."""
 
@@ -188,7 +185,6 @@ def rule_object(rule: AutomodRule) -> RuleObject:
     )
 
 
-@wire_name("CatchObject")
 class ViolationObject(Struct, gc=False, kw_only=True):
     """A message or a member's name that a rule would have caught. Names have no message."""
 
@@ -203,7 +199,6 @@ class ViolationObject(Struct, gc=False, kw_only=True):
     signs: tuple[str, ...]
 
 
-@wire_name("DryRunObject")
 class AutomodDryRunObject(Struct, gc=False, kw_only=True):
     """The result of a dry run: how many messages or members were checked, and how many caught."""
 

@@ -8,7 +8,6 @@ from hearth.core.ids import created_ms
 from hearth.core.messages.files.attachments import Attachment, AttachmentObject
 from hearth.core.serialization import Snowflake, timestamp
 from hearth.core.users.models import UserObject
-from hearth.core.wire_names import wire_name
 
 OPEN = "open"
 """The state of a report or appeal until someone decides it."""
@@ -32,7 +31,6 @@ class QuotedMessage(Struct, frozen=True, gc=False, kw_only=True):
     age_restricted: bool = False
 
 
-@wire_name("Report")
 class Report(Struct, frozen=True, gc=False, kw_only=True):
     """A member's report on the user `user_id`, and on their message if there is a `message_id`.
 
@@ -75,7 +73,6 @@ class Report(Struct, frozen=True, gc=False, kw_only=True):
         return [quote for quote in self.context if quote.author_id not in reported]
 
 
-@wire_name("Appeal")
 class Appeal(Struct, frozen=True, gc=False, kw_only=True):
     """A request to lift the ban `ban_id`. If the operator decides, there is no `moderator_id`."""
 

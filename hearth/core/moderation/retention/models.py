@@ -9,7 +9,6 @@ from msgspec.structs import replace
 from hearth.core.guilds.channels import Channel
 from hearth.core.ids import first_id
 from hearth.core.patch import FieldChange, diff_fields
-from hearth.core.wire_names import wire_name
 
 DAY_MS = 86_400_000
 
@@ -94,7 +93,6 @@ def loosest(a: RetentionLimits, b: RetentionLimits) -> RetentionLimits:
     )
 
 
-@wire_name("RetentionRule")
 class RetentionRule(Struct, frozen=True, kw_only=True):
     """The rule of the server, a guild or a channel."""
 

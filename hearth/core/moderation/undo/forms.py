@@ -8,7 +8,6 @@ from hearth.core.guilds.audit_log import AuditEntryObject
 from hearth.core.guilds.bans import DAY_S
 from hearth.core.serialization import Snowflake
 from hearth.core.users.models import UserObject
-from hearth.core.wire_names import wire_name
 
 HOUR_S = 3600
 
@@ -23,7 +22,6 @@ permission, a guild limit prevents it, or undo doesn't cover this kind of change
 """
 
 
-@wire_name("undo_forms.EffectObject")
 class UndoEffectObject(Struct, kw_only=True):
     """One effect of an action. `id` and `name` identify its channel, role or user.
 
@@ -43,7 +41,6 @@ class UndoEffectObject(Struct, kw_only=True):
     new_value: Any = UNSET
 
 
-@wire_name("undo_forms.ActionObject")
 class ModeratorActionObject(Struct, kw_only=True):
     """A moderator's action. After `expires_at` it cannot be undone."""
 
@@ -77,7 +74,6 @@ class ActionsQuery(Struct, kw_only=True):
     limit: Annotated[int, Meta(ge=1, le=1000)] = 100
 
 
-@wire_name("Undo")
 class UndoForm(Struct, kw_only=True):
     """Body of undo_moderator_actions: `action_ids`, or all of a user in the last `seconds`.
 
@@ -90,7 +86,6 @@ class UndoForm(Struct, kw_only=True):
     overwrite: bool = False
 
 
-@wire_name("UndoMine")
 class UndoOwnForm(Struct, kw_only=True):
     """Body of undo_my_actions. The types are kick, ban, timeout and deletion of messages."""
 

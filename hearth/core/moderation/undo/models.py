@@ -131,7 +131,6 @@ Effect = (
 )
 
 
-@wire_name("ModeratorAction")
 class ModeratorAction(Struct, frozen=True, kw_only=True):
     """One action in a guild with its effects. Deleted messages are rows of `RetainedMessage`.
 
@@ -158,7 +157,6 @@ class ModeratorAction(Struct, frozen=True, kw_only=True):
         return is_active and (self.reason or "").startswith(GROUP_REMOVAL_REASON)
 
 
-@wire_name("DeletedChannel")
 class DeletedChannel(Struct, frozen=True, gc=False, kw_only=True):
     """Marks a channel as deleted. Its row, and every row that belongs to it, stays hidden."""
 

@@ -43,7 +43,6 @@ class QueuedEmail(Struct, frozen=True, gc=False, kw_only=True):
     tries: int = 0
 
 
-@wire_name("Digest")
 class Digest(Struct, frozen=True, gc=False, kw_only=True):
     """The last digest that a user got, and the newest message in it."""
 
@@ -52,7 +51,6 @@ class Digest(Struct, frozen=True, gc=False, kw_only=True):
     message_id: int
 
 
-@wire_name("KnownDevice")
 class KnownDevice(Struct, frozen=True, gc=False, kw_only=True):
     """A device from which a user has logged in, as a keyed hash."""
 
@@ -79,14 +77,12 @@ def email_address_problem(text: str) -> FormProblem | None:
     return ("email",), "EMAIL_TYPE_INVALID_EMAIL", "Not a well formed email address."
 
 
-@wire_name("Verify")
 class VerifyEmailForm(Struct, kw_only=True):
     """Body of verify_email: the code at the end of the link in the email."""
 
     token: Annotated[str, Meta(min_length=1, max_length=512)]
 
 
-@wire_name("Verified")
 class VerifiedEmailObject(Struct, gc=False, kw_only=True):
     """The account whose address is confirmed now. The link does not log anyone in."""
 

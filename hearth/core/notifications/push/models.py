@@ -9,7 +9,6 @@ from hearth.core.guilds.display_names import name_limits
 from hearth.core.notifications.push.errors import delivery_error_name
 from hearth.core.serialization import Form, timestamp
 from hearth.core.validation import FormProblem
-from hearth.core.wire_names import wire_name
 
 MAX_DEVICES = 20
 """Devices per user. A new one evicts the device with the least recently used session."""
@@ -21,7 +20,6 @@ PushProvider = Literal["web_push", "unified_push", "gcm"]
 """The kind of a push service. `gcm` is Discord's name for Firebase Cloud Messaging."""
 
 
-@wire_name("StoredDevice")
 class StoredDevice(Struct, frozen=True, gc=False, kw_only=True):
     """A registered device. `address` and `auth` are encrypted, because they allow sending to it.
 
@@ -41,7 +39,6 @@ class StoredDevice(Struct, frozen=True, gc=False, kw_only=True):
     created_at_ms: int
 
 
-@wire_name("DeviceUse")
 class DeviceUse(Struct, frozen=True, gc=False, kw_only=True):
     """A device's last successful delivery time, and the latest error since then."""
 

@@ -6,10 +6,8 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 
 from hearth.core.users.auth.login_methods import Ticket
 from hearth.core.users.auth.models import CurrentPassword
-from hearth.core.wire_names import wire_name
 
 
-@wire_name("LoginCode")
 class LoginCode(Struct, frozen=True, gc=False, kw_only=True):
     """The code that the session with the token hash `login` shows."""
 

@@ -23,7 +23,6 @@ PasskeyName = Annotated[str, name_limits(1, 32)]
 ProviderId = Annotated[str, Meta(max_length=32)]
 
 
-@wire_name("Passkey")
 class Passkey(Struct, frozen=True, gc=False, kw_only=True):
     """The public part of a passkey. It works only while the server has the same `domain`."""
 
@@ -37,7 +36,6 @@ class Passkey(Struct, frozen=True, gc=False, kw_only=True):
     used_at_ms: int | None = None
 
 
-@wire_name("UsedChallenge")
 class UsedChallenge(Struct, frozen=True, gc=False, kw_only=True):
     """A used passkey challenge, kept until its ticket expires to prevent replay."""
 
@@ -117,7 +115,6 @@ class ChallengeObject(Struct, gc=False, kw_only=True):
     challenge: str
 
 
-@wire_name("PasskeyAnswer")
 class PasskeyAssertionForm(Struct, kw_only=True):
     """A passkey assertion, with the ticket of its challenge."""
 
@@ -270,7 +267,6 @@ class SsoStarted(Struct, gc=False, kw_only=True):
     ticket: str
 
 
-@wire_name("SsoAnswer")
 class SsoCallbackForm(Struct, kw_only=True):
     """The flow's ticket, plus the provider and query parameters from the callback URL."""
 
@@ -287,7 +283,6 @@ class SsoLogin(SsoCallbackForm, kw_only=True):
     undelete: bool = False
 
 
-@wire_name("NewcomerObject")
 class SsoSignupObject(Struct, gc=False, kw_only=True):
     """A user whom the provider knows and this server does not. The names are suggestions.
 
@@ -344,7 +339,6 @@ class OperatorResetObject(Struct, gc=False):
     created_at: str
 
 
-@wire_name("WaysInObject")
 class LoginMethodsObject(Struct, gc=False, kw_only=True):
     """A user's login methods. `operator_resets` is absent if there are none."""
 
@@ -367,7 +361,6 @@ class ProofObject(Struct, gc=False, kw_only=True):
     method_id: str | UnsetType = UNSET
 
 
-@wire_name("TotpQrAsked")
 class TotpQrForm(Struct, kw_only=True):
     """Request body for draw_totp_secret: a secret in Base32 that the client created."""
 

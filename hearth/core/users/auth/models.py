@@ -13,7 +13,6 @@ from hearth.core.operator.identity import ServerIdentity
 from hearth.core.serialization import Form, Snowflake, timestamp
 from hearth.core.users.models import LoginSettings, Token, UserObject
 from hearth.core.validation import FormProblem
-from hearth.core.wire_names import wire_name
 
 PASSWORD_LENGTH = 8, 128
 """Minimum and maximum characters of a new password. Hashing a longer one takes too much time."""
@@ -56,7 +55,6 @@ ACTIVE, DISABLED, SUSPENDED, DELETED = range(4)
 """Values of `Account.disabled`. Users disable their own account; the operator suspends one."""
 
 
-@wire_name("Account")
 class Account(Struct, frozen=True, gc=False, kw_only=True):
     """Data of a user or bot that others do not see. Accounts without a row have the defaults."""
 
@@ -71,7 +69,6 @@ class Account(Struct, frozen=True, gc=False, kw_only=True):
     banner: str | None = None
 
 
-@wire_name("TokenUse")
 class TokenUse(Struct, frozen=True, gc=False, kw_only=True):
     """When a token was last used, to within ten minutes."""
 
@@ -79,7 +76,6 @@ class TokenUse(Struct, frozen=True, gc=False, kw_only=True):
     used_at_ms: int
 
 
-@wire_name("SecondFactor")
 class SecondFactor(Struct, frozen=True, gc=False, kw_only=True):
     """An authenticator (RFC 6238): its sealed secret, and the time step of the last code."""
 
@@ -88,7 +84,6 @@ class SecondFactor(Struct, frozen=True, gc=False, kw_only=True):
     step: int = 0
 
 
-@wire_name("RecoveryCode")
 class RecoveryCode(Struct, frozen=True, gc=False, kw_only=True):
     """The keyed hash of a backup code."""
 
@@ -100,7 +95,6 @@ RECOVERY_KEY_KIND = "recovery"
 """Recovery keys are stored as link rows of this kind."""
 
 
-@wire_name("OneTimeLink")
 class OneTimeLink(Struct, frozen=True, gc=False, kw_only=True):
     """A single-use link: "claim" creates an operator account, and "reset" sets a password."""
 
@@ -113,7 +107,6 @@ class OneTimeLink(Struct, frozen=True, gc=False, kw_only=True):
 # Login and registration
 
 
-@wire_name("Register")
 class RegisterForm(Struct, kw_only=True):
     """Request body for register.
 
@@ -143,14 +136,12 @@ class ProviderObject(Struct, gc=False, kw_only=True):
     mode: str
 
 
-@wire_name("ClaimLinkQuestion")
 class ClaimLinkForm(Struct, gc=False):
     """The code of a claim link."""
 
     claim: Annotated[str, Meta(max_length=200)]
 
 
-@wire_name("ClaimLinkChecked")
 class ClaimLinkStatusObject(Struct, gc=False):
     """Whether a claim link can still create an account, and choose `guild_creators`."""
 
@@ -158,7 +149,6 @@ class ClaimLinkStatusObject(Struct, gc=False):
     asks_guild_creators: bool | UnsetType = UNSET
 
 
-@wire_name("Registration")
 class RegistrationOptionsObject(Struct, gc=False, kw_only=True):
     """The registration mode: `open` to everyone, with an `invite`, or `closed`.
 
@@ -174,7 +164,6 @@ class RegistrationOptionsObject(Struct, gc=False, kw_only=True):
     sso_only: bool = False
 
 
-@wire_name("Registered")
 class NewAccountObject(Struct, gc=False, kw_only=True):
     """The first token of a new account."""
 
@@ -205,7 +194,6 @@ class MfaLoginObject(Struct, gc=False, kw_only=True):
     user_settings: LoginSettings
 
 
-@wire_name("Forgot")
 class ForgotPasswordForm(Struct, kw_only=True):
     """Request body for forgot_password."""
 
@@ -229,7 +217,6 @@ class ResetLinkStatusObject(Struct, gc=False):
     restores_email: bool | UnsetType = UNSET
 
 
-@wire_name("Reset")
 class ResetPasswordForm(Struct, kw_only=True):
     """Request body for reset_password. `token` is the code from the link, or a recovery key.
 
@@ -264,7 +251,6 @@ class PasswordRehash(Struct, kw_only=True):
     after: str
 
 
-@wire_name("accounts.TokenObject")
 class TokenObject(Struct, gc=False, kw_only=True):
     """A new token that replaces the old one."""
 
@@ -305,14 +291,12 @@ class AuthSessionsLogout(Struct, kw_only=True):
     password: CurrentPassword | UnsetType | None = UNSET
 
 
-@wire_name("EndedSessionQuestion")
 class SessionStatusForm(Struct, kw_only=True):
     """Request body for check_ended_session."""
 
     token: Annotated[str, Meta(max_length=200)]
 
 
-@wire_name("EndedSession")
 class SessionStatusObject(Struct, gc=False):
     """Whether a user or the operator ended a session. False if the server does not know it."""
 
@@ -360,7 +344,6 @@ class TotpDisable(Struct, kw_only=True):
     code: MfaCode
 
 
-@wire_name("BackupCodesAsked")
 class BackupCodesForm(Struct, kw_only=True):
     """Request body for regenerate_backup_codes.
 
@@ -426,7 +409,6 @@ class MyProfilePatch(Struct, kw_only=True):
     banner: str | UnsetType | None = UNSET
 
 
-@wire_name("PasswordGiven")
 class PasswordForm(Struct, kw_only=True):
     """The current password, as a proof of identity."""
 

@@ -7,7 +7,6 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 from hearth.core.ids import created_ms
 from hearth.core.serialization import Snowflake, timestamp
 from hearth.core.users.auth.models import BackupCodeObject, CurrentPassword, Password
-from hearth.core.wire_names import wire_name
 
 HISTORY_TTL_MS = 90 * 86_400_000
 
@@ -72,7 +71,6 @@ ItemType = Literal[
 ItemId = Annotated[str, Meta(max_length=64)]
 
 
-@wire_name("SecurityEvent")
 class SecurityEvent(Struct, frozen=True, gc=False, kw_only=True):
     """A login, or a change to the ways into an account. Its ID holds its time.
 
@@ -92,7 +90,6 @@ class SecurityEvent(Struct, frozen=True, gc=False, kw_only=True):
     skeleton: str | None = None
 
 
-@wire_name("FormerAddress")
 class FormerAddress(Struct, frozen=True, gc=False, kw_only=True):
     """An email address, and the link with which it takes its account back after a change.
 

@@ -6,7 +6,6 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 
 from hearth.core.serialization import Snowflake
 from hearth.core.webhooks.models import Name
-from hearth.core.wire_names import wire_name
 
 MAX_FEEDS_PER_GUILD = 100
 
@@ -32,7 +31,6 @@ class FeedError(Exception):
         self.retry_after_s = retry_after_s
 
 
-@wire_name("Feed")
 class Feed(Struct, frozen=True, gc=False, kw_only=True):
     """A feed's URL and polling state. The URL is encrypted, because it may contain a token."""
 

@@ -71,7 +71,7 @@ export const consolePeople = texts("consolePeople", {
   secure: {
     action: "Secure account",
     title: "Secure {name}'s account?",
-    intro: "This logs them out everywhere, and removes their password, passkeys, linked accounts, recovery key and authorized apps. Whatever else an intruder may have added in the last 30 days also stops working, and a changed username is restored.",
+    intro: "This logs them out everywhere, and removes their password, passkeys, linked accounts, recovery key and authorized apps. Anything else that an intruder may have added in the last 30 days also stops working, and a changed username is restored.",
     hint: "You'll get a link that lets them set a new password. Make sure that the right person gets it.",
   },
   access: {

@@ -6,7 +6,7 @@ export const undo = texts("undo", {
   view: "Show",
   deleted: {
     tab: "Recently deleted",
-    intro: "What moderators deleted, and the chats of closed voice rooms, can be restored for {time}. After that, they're permanently deleted.",
+    intro: "Content that moderators deleted, and the chats of closed voice rooms, can be restored for {time}. After that, they're permanently deleted.",
     none: "There is nothing to restore.",
     by: "{name} · {when} · kept until {until}",
     restore: "Restore",

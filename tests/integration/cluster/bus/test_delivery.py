@@ -209,7 +209,7 @@ async def test_a_new_member_gets_the_guild_once(
     guild = await cluster.leader.runtime.load_aggregate(GUILD_ID)
     async with guild.call_state.lock:
         member = Member(guild_id=GUILD_ID, user_id=CAT, joined_at_ms=1)
-        await cluster.leader.runtime.commit(guild, [member], (), ())
+        await cluster.leader.runtime.commit(guild, save=[member])
     await worker.catch_up()
     await worker.say("welcome")
     await worker.catch_up()

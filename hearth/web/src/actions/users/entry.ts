@@ -3,10 +3,10 @@ import { request } from "../../api/client.ts";
 import { Refusal } from "../../core/api/refusal.ts";
 import type {
   PasskeyAccountObject,
-  PasskeyAnswer,
+  PasskeyAssertionForm,
   ResetLinkStatusObject,
   ResetObject,
-  WaysInObject,
+  LoginMethodsObject,
 } from "../../core/api/schema.ts";
 import { signIn } from "../../i18n/signIn.ts";
 import { setSecured } from "../../store/users/secured.ts";
@@ -42,12 +42,12 @@ export async function enterWithPasskey(): Promise<PasskeyOutcome> {
   const ticket = await logInWithPasskey();
   if (ticket || !unconfirmed()) return { ticket };
   confirmAttempt();
-  const ways = await request<WaysInObject>("GET", "/users/@me/ways-in").catch(() => undefined);
+  const ways = await request<LoginMethodsObject>("GET", "/users/@me/ways-in").catch(() => undefined);
   return ways?.recovery_key === false ? {} : { recoveryKey: "" };
 }
 
 /** The passkey of an unanswered sign-up. A retry sends it again, or the device would collect useless ones. */
-let unanswered: { username: string; answer: PasskeyAnswer } | undefined;
+let unanswered: { username: string; answer: PasskeyAssertionForm } | undefined;
 
 /** Create an account with a new passkey, and log in. */
 export async function registerWithPasskey(username: string, extra: object): Promise<PasskeyOutcome> {

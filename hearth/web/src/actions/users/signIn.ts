@@ -3,7 +3,7 @@ import { request } from "../../api/client.ts";
 import { createCredential, getCredential } from "../../core/users/passkeys.ts";
 import { Refusal } from "../../core/api/refusal.ts";
 import { addFieldWords } from "../../core/api/refusals.ts";
-import type { ClaimLinkChecked, PasskeyAnswer, ProofObject } from "../../core/api/schema.ts";
+import type { ClaimLinkStatusObject, PasskeyAssertionForm, ProofObject } from "../../core/api/schema.ts";
 import type { Id } from "../../core/api/types.ts";
 import { signIn as text } from "../../i18n/signIn.ts";
 import { awaited, wanted } from "../../store/oauth/awaited.ts";
@@ -24,7 +24,7 @@ function post<T>(path: string, body: object = {}): Promise<T> {
 }
 
 /** Return whether the link for a new operator can still create an account. */
-export function checkClaimLink(claim: string): Promise<ClaimLinkChecked> {
+export function checkClaimLink(claim: string): Promise<ClaimLinkStatusObject> {
   return request("POST", "/auth/claim/check", { body: { claim } });
 }
 
@@ -47,7 +47,7 @@ async function keepProof(path: string, body: object, inPopup = false): Promise<v
 // Passkeys
 
 /** Get a challenge, let the browser answer it, and return the body of the second request. */
-async function answered(path: string, ask: typeof getCredential, body?: object): Promise<PasskeyAnswer> {
+async function answered(path: string, ask: typeof getCredential, body?: object): Promise<PasskeyAssertionForm> {
   const { ticket, challenge } = await post<{ ticket: string; challenge: string }>(path, body);
   try {
     return { ticket, credential: await ask(challenge) };
@@ -58,7 +58,7 @@ async function answered(path: string, ask: typeof getCredential, body?: object):
 }
 
 /** Send the browser's answer. If the server rejects it, the device drops a passkey that can never work. */
-async function submit<T>(answer: PasskeyAnswer, send: (answer: PasskeyAnswer) => Promise<T>): Promise<T> {
+async function submit<T>(answer: PasskeyAssertionForm, send: (answer: PasskeyAssertionForm) => Promise<T>): Promise<T> {
   try {
     return await send(answer);
   } catch (error) {
@@ -74,7 +74,7 @@ export async function logInWithPasskey(): Promise<Ticket | null> {
 }
 
 /** Let the person create the passkey of a new account, if the server would accept that account. */
-export function createFirstPasskey(username: string, { global_name, invite, claim }: Signup & { global_name?: string }): Promise<PasskeyAnswer> {
+export function createFirstPasskey(username: string, { global_name, invite, claim }: Signup & { global_name?: string }): Promise<PasskeyAssertionForm> {
   return answered("/auth/passwordless/register/start", createCredential, { username, global_name, invite, claim });
 }
 

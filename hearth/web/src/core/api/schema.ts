@@ -10,23 +10,15 @@ export type ActionMetadata = { custom_message?: string | null; channel_id?: stri
 
 export type ActionMetadataObject = { custom_message?: string; channel_id?: string; duration_seconds?: number };
 
-export type ActionObject = { type: number; metadata: ActionMetadataObject };
-
 export type ActionRequest = { type: 1 | 2 | 3 | 4; metadata?: ActionMetadata | null };
 
 export type ActionRow = { id?: number | null; components: Array<Button | OverflowMenu | StringSelect | UserSelect | RoleSelect | MentionableSelect | ChannelSelect>; type: 1 };
 
-export type ActionsObject = { actions: Array<undo_forms_ActionObject>; users: Array<UserObject>; before: string | null; keep_seconds: number; manual: Array<AuditEntryObject> };
-
-export type Allowance = { allowed: boolean; most: number };
+export type ActionsObject = { actions: Array<ModeratorActionObject>; users: Array<UserObject>; before: string | null; keep_seconds: number; manual: Array<AuditEntryObject> };
 
 export type AllowedMentions = { parse?: Array<"users" | "roles" | "everyone"> | null; users?: Array<string | number> | null; roles?: Array<string | number> | null; replied_user?: boolean | null };
 
-export type Answer = { response?: boolean | number | string | null };
-
 export type AnswerCountObject = { id: number; count: number; me_voted: boolean };
-
-export type AnsweredObject = { id: string; type: number; channel_id: string; guild_id?: string; response_message_id?: string; response_message_loading?: boolean; response_message_ephemeral?: boolean };
 
 export type AnswersObject = { onboarding_responses: Array<string> };
 
@@ -38,7 +30,7 @@ export type AppealDecision = { state: "accepted" | "denied"; answer?: string };
 
 export type AppealObject = { id: string; guild_id: string | null; created_at: string; state: string; answer: string; decided_at: string | null; text: string; user: UserObject; moderator: UserObject | null; guild_name: string; ban_reason: string | null };
 
-export type Application = { version?: string | null; form_fields: Array<Answer> };
+export type ApplicationAllowance = { allowed: boolean; most: number };
 
 export type ApplicationCreate = { name: string };
 
@@ -50,13 +42,11 @@ export type ApplicationEmojis = { items: Array<EmojiObject> };
 
 export type ApplicationObject = { id: string; name: string; owner: UserObject; bot: UserObject; flags: number; flags_new: string; icon: string | null; cover_image?: string; description: string; tags: Array<string>; type: number | null; bot_public: boolean; bot_require_code_grant: boolean; summary: string; verify_key: string; redirect_uris: Array<string>; rpc_origins: Array<string>; install_params?: InstallParamsObject; integration_types_config: { [key: string]: InstallConfigObject }; custom_install_url?: string; interactions_endpoint_url: string | null; role_connections_verification_url: string | null; event_webhooks_url: string | null; event_webhooks_status: number; approximate_guild_count: number; approximate_user_install_count: number; approximate_user_authorization_count: number; explicit_content_filter: number; team: null; eligible_oauth2_scopes: Array<string>; has_token?: boolean; has_secret?: boolean };
 
-export type ApplicationPatch = { name?: string; bot_public?: boolean; bot_require_code_grant?: boolean; redirect_uris?: Array<string> | null; description?: string | Localized | null; icon?: string | null; cover_image?: string | null; tags?: Array<string> | null; flags?: string | number | null; interactions_endpoint_url?: string | null; custom_install_url?: string | null; install_params?: InstallParams | null; integration_types_config?: { [key: string]: InstallConfig | null } | null; team_id?: string | number | null; type?: number | null; max_participants?: number | null; explicit_content_filter?: number | null; role_connections_verification_url?: string | null; event_webhooks_status?: 1 | 2 | null; event_webhooks_url?: string | null; event_webhooks_types?: Array<string> | null };
+export type ApplicationPatch = { name?: string; bot_public?: boolean; bot_require_code_grant?: boolean; redirect_uris?: Array<string> | null; description?: string | LocalizedDescription | null; icon?: string | null; cover_image?: string | null; tags?: Array<string> | null; flags?: string | number | null; interactions_endpoint_url?: string | null; custom_install_url?: string | null; install_params?: InstallParams | null; integration_types_config?: { [key: string]: InstallConfig | null } | null; team_id?: string | number | null; type?: number | null; max_participants?: number | null; explicit_content_filter?: number | null; role_connections_verification_url?: string | null; event_webhooks_status?: 1 | 2 | null; event_webhooks_url?: string | null; event_webhooks_types?: Array<string> | null };
 
 export type ArchiveConsentForm = { choice: "none" | "new" | "all" };
 
 export type ArchiveConsentObject = { guild_id: string; guild_name: string; choice: "none" | "new" | "all" };
-
-export type ArrivalObject = { code: string | null; inviter_id: string | null };
 
 export type AttachmentObject = { id: string; filename: string; size: number; url: string; proxy_url: string; content_type?: string; width?: number; height?: number; placeholder?: string; placeholder_version?: number; description?: string; title?: string; duration_secs?: number; waveform?: string; flags?: number };
 
@@ -82,11 +72,11 @@ export type AuthSessionsLogout = { session_id_hashes: Array<string>; password?: 
 
 export type AuthSessionsObject = { user_sessions: Array<AuthSessionObject> };
 
+export type AuthorActionForm = { step: "assign" | "decline" | "release" | "restore" | "link" | "erase"; user_id?: string | number | null };
+
+export type AuthorActionResult = { url: string | null; given: Array<string>; skipped: Array<string> };
+
 export type AuthorObject = { id: string; user: UserObject; roles: Array<string>; banned: boolean; claimed_by: UserObject | null; proof: string | null; restored: boolean; moving: boolean; message_count: number | null; foreign_id: string | null };
-
-export type AuthorStep = { step: "assign" | "decline" | "release" | "restore" | "link" | "erase"; user_id?: string | number | null };
-
-export type AuthorStepped = { url: string | null; given: Array<string>; skipped: Array<string> };
 
 export type AuthorizationObject = { id: string; application: PublicApplicationObject; scopes: Array<string>; created_at: string };
 
@@ -100,13 +90,21 @@ export type AutoRoleObject = { role_id: string | null; author_id: string | null;
 
 export type AutoRolePut = { role_id: string | number | null };
 
-export type AutocompleteRequest = { application_id: string | number; channel_id: string | number; nonce?: string | number | null; locale?: string | null; archive_consent?: boolean; data: GivenCommand; type: 4 };
+export type AutocompleteCallback = { data?: AutocompleteChoices; type: 8 };
+
+export type AutocompleteChoices = { choices?: Array<ChoiceForm> | null };
+
+export type AutocompleteRequest = { application_id: string | number; channel_id: string | number; nonce?: string | number | null; locale?: string | null; archive_consent?: boolean; data: CommandInput; type: 4 };
+
+export type AutomodActionObject = { type: number; metadata: ActionMetadataObject };
+
+export type AutomodDryRunObject = { checked: number; caught: number; catches: Array<ViolationObject> };
 
 export type BackupCodeObject = { user_id: string; code: string; consumed: boolean };
 
 export type BackupCodes = { backup_codes: Array<BackupCodeObject> };
 
-export type BackupCodesAsked = { password: string; regenerate?: boolean };
+export type BackupCodesForm = { password: string; regenerate?: boolean };
 
 export type BanObject = { user: UserObject; reason: string | null };
 
@@ -134,9 +132,13 @@ export type BulkAck = { channel_id: string | number; message_id: string | number
 
 export type BulkAckPut = { read_states: Array<BulkAck> };
 
+export type BulkActionFailure = { user_id: string; code: number; message: string };
+
 export type BulkBan = { user_ids: Array<string | number>; delete_message_seconds?: number | null };
 
 export type BulkBanObject = { banned_users: Array<string>; failed_users: Array<string> };
+
+export type BulkCommandForm = { name: string; name_localizations?: { [key: string]: string | null } | null; description?: string | null; description_localizations?: { [key: string]: string | null } | null; options?: Array<TopOptionForm> | null; default_member_permissions?: string | number | null; default_permission?: boolean | null; dm_permission?: boolean | null; contexts?: Array<0 | 1 | 2> | null; integration_types?: Array<0 | 1> | null; nsfw?: boolean | null; type?: 1 | 2 | 3 | null; id?: string | number | null };
 
 export type BulkDelete = { messages: Array<string | number> };
 
@@ -146,9 +148,9 @@ export type CallPatch = { region?: string | null };
 
 export type CallRecordObject = { participants: Array<string>; ended_timestamp: string | null };
 
-export type CallbackObject = { interaction: AnsweredObject; resource?: ResourceObject };
+export type CallbackInteractionObject = { id: string; type: number; channel_id: string; guild_id?: string; response_message_id?: string; response_message_loading?: boolean; response_message_ephemeral?: boolean };
 
-export type CatchObject = { user: UserObject; channel_id: string | null; message_id: string | null; content: string; matched_keyword: string | null; matched_content: string | null; folded: boolean; signs: Array<string> };
+export type CallbackObject = { interaction: CallbackInteractionObject; resource?: ResourceObject };
 
 export type ChallengeObject = { ticket: string; challenge: string };
 
@@ -158,11 +160,9 @@ export type ChannelArchiveObject = { apps: boolean; invite: boolean };
 
 export type ChannelChoice = { id: string; name: string };
 
-export type ChannelCreate = { type?: 0 | 2 | 4 | 5 | 13 | 15 | 16 | null; position?: number | null; topic?: string | null; nsfw?: boolean | null; rate_limit_per_user?: number | null; bitrate?: number | null; user_limit?: number | null; parent_id?: string | number | null; permission_overwrites?: Array<OverwriteRequest> | null; rtc_region?: string | null; video_quality_mode?: 1 | 2 | null; default_auto_archive_duration?: 60 | 1440 | 4320 | 10080 | null; default_thread_rate_limit_per_user?: number | null; available_tags?: Array<TagRequest> | null; default_reaction_emoji?: EmojiChoice | null; default_sort_order?: 0 | 1 | null; default_forum_layout?: 0 | 1 | 2 | null; default_tag_setting?: "match_some" | "match_all" | null; flags?: string | number | null; link_previews?: boolean | null; voice_encryption?: "off" | "preferred" | "required" | null; creates_rooms?: boolean | null; name: string };
+export type ChannelCreateForm = { type?: 0 | 2 | 4 | 5 | 13 | 15 | 16 | null; position?: number | null; topic?: string | null; nsfw?: boolean | null; rate_limit_per_user?: number | null; bitrate?: number | null; user_limit?: number | null; parent_id?: string | number | null; permission_overwrites?: Array<OverwriteRequest> | null; rtc_region?: string | null; video_quality_mode?: 1 | 2 | null; default_auto_archive_duration?: 60 | 1440 | 4320 | 10080 | null; default_thread_rate_limit_per_user?: number | null; available_tags?: Array<TagRequest> | null; default_reaction_emoji?: EmojiChoice | null; default_sort_order?: 0 | 1 | null; default_forum_layout?: 0 | 1 | 2 | null; default_tag_setting?: "match_some" | "match_all" | null; flags?: string | number | null; link_previews?: boolean | null; voice_encryption?: "off" | "preferred" | "required" | null; creates_rooms?: boolean | null; name: string };
 
 export type ChannelObject = { id: string; type: number; guild_id: string; name: string; position: number; parent_id: string | null; permission_overwrites: Array<OverwriteObject>; nsfw: boolean; flags: number; topic?: string | null; last_message_id?: string | null; last_pin_timestamp?: string | null; rate_limit_per_user?: number; default_auto_archive_duration?: number; default_thread_rate_limit_per_user?: number; bitrate?: number; user_limit?: number; rtc_region?: string | null; video_quality_mode?: number; available_tags?: Array<TagObject>; default_reaction_emoji?: EmojiChoiceObject | null; default_sort_order?: number | null; default_tag_setting?: "match_some" | "match_all"; default_forum_layout?: number; member_list_id?: string; link_previews?: boolean; voice_encryption?: "off" | "required"; archive?: ChannelArchiveObject; bridged?: boolean; creates_rooms?: boolean; temporary?: TemporaryChannelObject };
-
-export type ChannelOfNew = { type?: 0 | 2 | 4 | 5 | 13 | 15 | 16 | null; position?: number | null; topic?: string | null; nsfw?: boolean | null; rate_limit_per_user?: number | null; bitrate?: number | null; user_limit?: number | null; parent_id?: string | number | null; permission_overwrites?: Array<OverwriteRequest> | null; rtc_region?: string | null; video_quality_mode?: 1 | 2 | null; default_auto_archive_duration?: 60 | 1440 | 4320 | 10080 | null; default_thread_rate_limit_per_user?: number | null; available_tags?: Array<TagRequest> | null; default_reaction_emoji?: EmojiChoice | null; default_sort_order?: 0 | 1 | null; default_forum_layout?: 0 | 1 | 2 | null; default_tag_setting?: "match_some" | "match_all" | null; flags?: string | number | null; link_previews?: boolean | null; voice_encryption?: "off" | "preferred" | "required" | null; creates_rooms?: boolean | null; name: string; id?: string | number | null };
 
 export type ChannelOverrideObject = { channel_id: string; message_notifications: number; muted: boolean; mute_config: MuteConfig | null; collapsed: boolean; flags: number };
 
@@ -184,15 +184,15 @@ export type Choice = { name: string; value: string | number; name_localizations?
 
 export type ChoiceForm = { name: string; name_localizations?: { [key: string]: string | null } | null; value: string | number };
 
-export type Choices = { choices?: Array<ChoiceForm> | null };
+export type ClaimForm = { step: "send_code" | "code" | "link" | "start_login" | "login" | "request"; author_id?: string | number | null; username?: string; secret?: string; state?: string; note?: string };
 
-export type ChoicesAnswer = { data?: Choices; type: 8 };
+export type ClaimGreetingForm = { link?: string; username?: string };
 
-export type ClaimAsked = { step: "send_code" | "code" | "link" | "start_login" | "login" | "request"; author_id?: string | number | null; username?: string; secret?: string; state?: string; note?: string };
+export type ClaimGreetingObject = { service: string; bot: boolean; author: UserObject | null };
 
-export type ClaimLinkChecked = { valid: boolean; asks_guild_creators?: boolean };
+export type ClaimLinkForm = { claim: string };
 
-export type ClaimLinkQuestion = { claim: string };
+export type ClaimLinkStatusObject = { valid: boolean; asks_guild_creators?: boolean };
 
 export type ClaimOutcome = { result: string; author: UserObject | null; url: string | null };
 
@@ -202,13 +202,15 @@ export type ClientSecretObject = { secret: string };
 
 export type CommandCreate = { name: string; name_localizations?: { [key: string]: string | null } | null; description?: string | null; description_localizations?: { [key: string]: string | null } | null; options?: Array<TopOptionForm> | null; default_member_permissions?: string | number | null; default_permission?: boolean | null; dm_permission?: boolean | null; contexts?: Array<0 | 1 | 2> | null; integration_types?: Array<0 | 1> | null; nsfw?: boolean | null; type?: 1 | 2 | 3 | null };
 
-export type CommandData = { id: string | number; version: string | number; name?: string | null; type?: 1 | 2 | 3 | null; options?: Array<GivenOption> | null; target_id?: string | number | null; attachments?: Array<AttachmentRequest> | null };
+export type CommandData = { id: string | number; version: string | number; name?: string | null; type?: 1 | 2 | 3 | null; options?: Array<OptionInput> | null; target_id?: string | number | null; attachments?: Array<AttachmentRequest> | null };
 
 export type CommandIndexObject = { version: string; applications: Array<IndexedApplication>; application_commands: Array<CommandObject>; permissions: Array<CommandPermissionsObject> };
 
+export type CommandInput = { id: string | number; version: string | number; name?: string | null; type?: 1 | 2 | 3 | null; options?: Array<OptionInput> | null; target_id?: string | number | null };
+
 export type CommandObject = { id: string; application_id: string; version: string; type: number; name: string; description: string; default_member_permissions: string | null; nsfw: boolean; options?: Array<Option>; guild_id?: string; dm_permission?: boolean; contexts?: Array<number> | null; integration_types?: Array<number>; name_localizations?: { [key: string]: string } | null; description_localizations?: { [key: string]: string } | null; name_localized?: string; description_localized?: string };
 
-export type CommandOfList = { name: string; name_localizations?: { [key: string]: string | null } | null; description?: string | null; description_localizations?: { [key: string]: string | null } | null; options?: Array<TopOptionForm> | null; default_member_permissions?: string | number | null; default_permission?: boolean | null; dm_permission?: boolean | null; contexts?: Array<0 | 1 | 2> | null; integration_types?: Array<0 | 1> | null; nsfw?: boolean | null; type?: 1 | 2 | 3 | null; id?: string | number | null };
+export type CommandOptionForm = { type: 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11; name: string; name_localizations?: { [key: string]: string | null } | null; description: string; description_localizations?: { [key: string]: string | null } | null; required?: boolean | null; autocomplete?: boolean | null; choices?: Array<ChoiceForm> | null; channel_types?: Array<0 | 1 | 2 | 3 | 4 | 5 | 10 | 11 | 12 | 13 | 14 | 15 | 16> | null; min_value?: number | null; max_value?: number | null; min_length?: number | null; max_length?: number | null; file_types?: unknown };
 
 export type CommandOverwriteForm = { id: string | number; type: 1 | 2 | 3; permission: boolean };
 
@@ -228,11 +230,11 @@ export type ComponentRequest = { application_id: string | number; channel_id: st
 
 export type ConsoleCall = { arguments?: { [key: string]: unknown } };
 
-export type ConsoleProofAsked = { password?: string | null; code?: string | null };
+export type ConsoleProofForm = { password?: string | null; code?: string | null };
 
-export type ConsoleReply = { value: unknown };
+export type ConsoleResponse = { value: unknown };
 
-export type Container = { id?: number | null; components: Array<ActionRow | Section | TextDisplay | MediaGallery | FileDisplay | Separator>; accent_color?: number | null; spoiler?: boolean | null; type: 17 };
+export type Container = { id?: number | null; components: Array<ActionRow | SectionComponent | TextDisplay | MediaGallery | FileDisplay | Separator>; accent_color?: number | null; spoiler?: boolean | null; type: 17 };
 
 export type ContentLimits = { message_length: number; emojis: number; stickers: number; sounds: number };
 
@@ -248,11 +250,11 @@ export type DecisionObject = { message_id: string; channel_id: string; guild_id:
 
 export type DefaultValue = { id: string | number; type: "user" | "role" | "channel" };
 
-export type Deferral = { flags?: string | number | null };
+export type DeferredData = { flags?: string | number | null };
 
-export type DeferredMessageAnswer = { data?: Deferral | null; type: 5 };
+export type DeferredMessageCallback = { data?: DeferredData | null; type: 5 };
 
-export type DeferredUpdateAnswer = { type: 6 };
+export type DeferredUpdateCallback = { type: 6 };
 
 export type DeletedObject = { deleted: number };
 
@@ -270,11 +272,9 @@ export type DevicesObject = { vapid_key: string; devices: Array<DeviceObject> };
 
 export type DirectGifsObject = { name: "KLIPY" | "GIPHY"; api_origin: string; media_origins: Array<string>; page_pattern: string; key: string; rating: "g" | "pg" | "pg-13" | "r" };
 
-export type DryRun = { change: "role" | "delete_role" | "give_role" | "take_role" | "overwrites" | "sync"; role_id?: string | number | null; permissions?: string | number | null; user_ids?: Array<string | number> | null; channel_id?: string | number | null; permission_overwrites?: Array<OverwriteRequest> | null; parent_id?: string | number | null };
+export type DmChannelObject = { id: string; type: number; last_message_id: string | null; recipients: Array<UserObject>; flags: number; last_pin_timestamp?: string | null; name?: string | null; icon?: string | null; owner_id?: string; nicks?: Array<{ [key: string]: string }> };
 
-export type DryRunObject = { checked: number; caught: number; catches: Array<CatchObject> };
-
-export type EffectObject = { channel_ids: Array<string>; count: number; members: Array<MemberObject>; includes_you: boolean };
+export type DmCreateForm = { recipient_id?: string | number | null; recipients?: Array<string | number> | null; access_tokens?: Array<string> | null; nicks?: { [key: string]: string | null } | null };
 
 export type Embed = { title?: string | null; description?: string | null; url?: string | null; color?: number | null; timestamp?: string | null; author?: EmbedAuthor | null; footer?: EmbedFooter | null; image?: EmbedMedia | null; thumbnail?: EmbedMedia | null; video?: EmbedMedia | null; fields?: Array<EmbedField> | null };
 
@@ -310,10 +310,6 @@ export type EmojiObject = { id: string; name: string; roles: Array<string>; requ
 
 export type EmojiPatch = { name?: string; roles?: Array<string | number | null> | null };
 
-export type EndedSession = { ended: boolean };
-
-export type EndedSessionQuestion = { token: string };
-
 export type EntityMetadata = { location?: string | null };
 
 export type Error = { message: string; code: 0 | 10002 | 10003 | 10004 | 10005 | 10006 | 10007 | 10008 | 10009 | 10011 | 10013 | 10014 | 10015 | 10026 | 10029 | 10031 | 10057 | 10060 | 10061 | 10062 | 10063 | 10065 | 10066 | 10067 | 10070 | 10097 | 10129 | 20001 | 20002 | 20013 | 20016 | 20024 | 30001 | 30002 | 30003 | 30004 | 30005 | 30007 | 30008 | 30010 | 30013 | 30016 | 30018 | 30019 | 30031 | 30032 | 30033 | 30034 | 30038 | 30039 | 30045 | 30047 | 30058 | 30060 | 40005 | 40006 | 40007 | 40011 | 40032 | 40033 | 40060 | 40061 | 40067 | 40069 | 50001 | 50002 | 50003 | 50004 | 50005 | 50006 | 50007 | 50008 | 50009 | 50013 | 50014 | 50020 | 50021 | 50024 | 50025 | 50026 | 50027 | 50028 | 50033 | 50034 | 50035 | 50041 | 50045 | 50055 | 50068 | 50074 | 50081 | 50083 | 50109 | 50142 | 50159 | 50160 | 50161 | 50162 | 50167 | 50168 | 50173 | 60001 | 60002 | 60003 | 60008 | 60011 | 80000 | 80002 | 80003 | 80004 | 80006 | 80007 | 90001 | 110000 | 130000 | 150006 | 160002 | 160004 | 160005 | 160006 | 160011 | 160014 | 180000 | 200000 | 200001 | 220001 | 220002 | 220003 | 350000 | 500000 | 520001 | 520003 | 520006 | 990001 | 990002 | 990003 | 990004 | 990005 | 990020 | 990021 | 990022 | 990050 | 990051 | 990052 | 990053 | 990101 | 990102 | 990201 | 990202 | 990203 | 990204 | 990205 | 990206 | 990207 | 990208 | 990401 | 990402 | 990403 | 990404 | 990601 | 990651 | 990652 | 990901; errors?: FormErrors };
@@ -328,8 +324,6 @@ export type ExceptionObject = { event_id: string; event_exception_id: string; sc
 
 export type ExceptionPatch = { scheduled_start_time?: string | null; scheduled_end_time?: string | null; is_canceled?: boolean | null };
 
-export type Failure = { user_id: string; code: number; message: string };
-
 export type FeedAddress = { url: string };
 
 export type FeedCreate = { url: string; name?: string | null; role_id?: string | number | null; tag_id?: string | number | null };
@@ -342,6 +336,8 @@ export type FeedPatch = { name?: string; channel_id?: string | number; role_id?:
 
 export type FeedPreviewObject = { problem: "disabled" | "invalid_url" | "blocked" | "unreachable" | "certificate" | "forbidden" | "not_found" | "gone" | "busy" | "server_error" | "no_feed" | "too_large" | "too_complex" | "url_lost" | "tag_required" | "rejected" | null; name: string | null; entry: FeedEntryObject | null };
 
+export type FieldAnswerForm = { response?: boolean | number | string | null };
+
 export type FieldForm = { field_type: "TERMS" | "TEXT_INPUT" | "PARAGRAPH" | "MULTIPLE_CHOICE"; label: string; description?: string | null; required?: boolean | null; placeholder?: string | null; values?: Array<string> | null; choices?: Array<string> | null };
 
 export type FieldObject = { field_type: string; label: string; description: string; required: boolean; placeholder?: string; values?: Array<string>; choices?: Array<string>; response?: boolean | number | string };
@@ -352,11 +348,11 @@ export type FileUpload = { id?: number | null; custom_id: string; min_values?: n
 
 export type FiledReportObject = { id: string; guild_id: string | null; created_at: string; state: string; answer: string; decided_at: string | null; guild_name: string; names: Array<string>; message_id: string | null; category: string; comment: string; seen: boolean; has_reader: boolean };
 
-export type Follow = { webhook_channel_id: string | number };
+export type FollowChannelForm = { webhook_channel_id: string | number };
 
 export type FollowerObject = { channel_id: string; webhook_id: string };
 
-export type Forgot = { login: string };
+export type ForgotPasswordForm = { login: string };
 
 export type FormErrors = { _errors?: Array<{ code: string; message: string }> };
 
@@ -373,8 +369,6 @@ export type FoundMemberObject = { guild_id: string; member: MemberObject };
 export type FoundMembersObject = { members: Array<FoundMemberObject>; unavailable_ids: Array<string> };
 
 export type FoundMessageObject = { id: string; type: number; channel_id: string; author: UserObject; content: string; timestamp: string; edited_timestamp: string | null; tts: boolean; mention_everyone: boolean; mentions: Array<UserObject>; mention_roles: Array<string>; embeds: Array<EmbedObject>; flags: number; attachments: Array<AttachmentObject>; components: unknown; pinned: boolean; reactions?: Array<ReactionObject>; sticker_items?: Array<StickerItemObject>; nonce?: string | number; message_reference?: MessageReferenceObject; referenced_message?: MessageObject | null; guild_id?: string; member?: PartialMemberObject; channel_type?: number; thread?: ThreadObject; call?: CallRecordObject; webhook_id?: string; application_id?: string; interaction_metadata?: MetadataObject; interaction?: MessageInteractionObject; poll?: PollObject; message_snapshots?: Array<SnapshotObject>; bridge?: string; keeps_unread?: boolean; hit: boolean };
-
-export type FoundObject = { messages: Array<Array<FoundMessageObject>>; total_results: number; doing_deep_historical_index: boolean; threads: Array<ThreadObject>; members: Array<ThreadMemberObject> };
 
 export type FoundPostsObject = { threads: Array<ThreadObject>; members: Array<ThreadMemberObject>; has_more: boolean; total_results: number; first_messages?: Array<MessageObject> };
 
@@ -420,15 +414,7 @@ export type GithubTopic = { number?: number; title?: string | null; body?: strin
 
 export type GithubUser = { login?: string | null; username?: string | null; name?: string | null; html_url?: string | null; avatar_url?: string | null };
 
-export type GivenCommand = { id: string | number; version: string | number; name?: string | null; type?: 1 | 2 | 3 | null; options?: Array<GivenOption> | null; target_id?: string | number | null };
-
-export type GivenOption = { type: number; name: string; value?: string | number | boolean | null; focused?: boolean; options?: Array<GivenSubcommand> | null };
-
-export type GivenSubcommand = { type: number; name: string; value?: string | number | boolean | null; focused?: boolean; options?: Array<GivenValue> | null };
-
-export type GivenValue = { type: number; name: string; value?: string | number | boolean | null; focused?: boolean };
-
-export type GlobalSearchObject = { messages: Array<Array<FoundMessageObject>>; total_results: number; next_cursor: string | null; titles: Array<ThreadObject>; has_more_titles: boolean; threads: Array<ThreadObject>; channels: Array<PrivateChannelObject>; unavailable_ids: Array<string>; indexing_ids: Array<string>; documents_indexed: number; doing_deep_historical_index: boolean };
+export type GlobalSearchObject = { messages: Array<Array<FoundMessageObject>>; total_results: number; next_cursor: string | null; titles: Array<ThreadObject>; has_more_titles: boolean; threads: Array<ThreadObject>; channels: Array<DmChannelObject>; unavailable_ids: Array<string>; indexing_ids: Array<string>; documents_indexed: number; doing_deep_historical_index: boolean };
 
 export type GreetingForm = { message: string };
 
@@ -452,7 +438,7 @@ export type GuildBotsObject = { bots: Array<GuildBotObject> };
 
 export type GuildChoice = { id: string; name: string; icon: string | null; permissions: string; everyone_permissions: string; has_bot: boolean; channels: Array<ChannelChoice> };
 
-export type GuildCreate = { name: string; description?: string | null; region?: string | null; verification_level?: 0 | 1 | 2 | 3 | 4 | null; default_message_notifications?: 0 | 1 | null; explicit_content_filter?: 0 | 1 | 2 | null; preferred_locale?: "ar" | "bg" | "cs" | "da" | "de" | "el" | "en-GB" | "en-US" | "es-419" | "es-ES" | "fi" | "fr" | "he" | "hi" | "hr" | "hu" | "id" | "it" | "ja" | "ko" | "lt" | "nl" | "no" | "pl" | "pt-BR" | "ro" | "ru" | "sv-SE" | "th" | "tr" | "uk" | "vi" | "zh-CN" | "zh-TW" | null; roles?: Array<RoleOfNew> | null; channels?: Array<ChannelOfNew> | null; afk_channel_id?: string | number | null; afk_timeout?: 60 | 300 | 900 | 1800 | 3600 | null; system_channel_id?: string | number | null; system_channel_flags?: string | number | null; icon?: string | null };
+export type GuildCreate = { name: string; description?: string | null; region?: string | null; verification_level?: 0 | 1 | 2 | 3 | 4 | null; default_message_notifications?: 0 | 1 | null; explicit_content_filter?: 0 | 1 | 2 | null; preferred_locale?: "ar" | "bg" | "cs" | "da" | "de" | "el" | "en-GB" | "en-US" | "es-419" | "es-ES" | "fi" | "fr" | "he" | "hi" | "hr" | "hu" | "id" | "it" | "ja" | "ko" | "lt" | "nl" | "no" | "pl" | "pt-BR" | "ro" | "ru" | "sv-SE" | "th" | "tr" | "uk" | "vi" | "zh-CN" | "zh-TW" | null; roles?: Array<InitialRoleForm> | null; channels?: Array<InitialChannelForm> | null; afk_channel_id?: string | number | null; afk_timeout?: 60 | 300 | 900 | 1800 | 3600 | null; system_channel_id?: string | number | null; system_channel_flags?: string | number | null; icon?: string | null };
 
 export type GuildExportCreate = { password?: string | null };
 
@@ -480,7 +466,7 @@ export type IdentityObject = { id: string; provider: string | null; issuer: stri
 
 export type ImageConversion = { image: string; size: number; format?: "webp" | "gif"; max_bytes?: number; crop?: Crop | null };
 
-export type ImportPiece = { data?: string };
+export type ImportChunk = { data?: string };
 
 export type ImportUploadObject = { upload: string; name: string; size: number; received: number; piece_bytes: number };
 
@@ -489,6 +475,10 @@ export type IncidentActions = { invites_disabled_until?: string | null; dms_disa
 export type IncidentsObject = { invites_disabled_until: string | null; dms_disabled_until: string | null; raid_detected_at?: string };
 
 export type IndexedApplication = { id: string; name: string; bot: UserObject };
+
+export type InitialChannelForm = { type?: 0 | 2 | 4 | 5 | 13 | 15 | 16 | null; position?: number | null; topic?: string | null; nsfw?: boolean | null; rate_limit_per_user?: number | null; bitrate?: number | null; user_limit?: number | null; parent_id?: string | number | null; permission_overwrites?: Array<OverwriteRequest> | null; rtc_region?: string | null; video_quality_mode?: 1 | 2 | null; default_auto_archive_duration?: 60 | 1440 | 4320 | 10080 | null; default_thread_rate_limit_per_user?: number | null; available_tags?: Array<TagRequest> | null; default_reaction_emoji?: EmojiChoice | null; default_sort_order?: 0 | 1 | null; default_forum_layout?: 0 | 1 | 2 | null; default_tag_setting?: "match_some" | "match_all" | null; flags?: string | number | null; link_previews?: boolean | null; voice_encryption?: "off" | "preferred" | "required" | null; creates_rooms?: boolean | null; name: string; id?: string | number | null };
+
+export type InitialRoleForm = { name?: string | null; permissions?: string | number | null; color?: number | null; colors?: RoleColors | null; hoist?: boolean | null; mentionable?: boolean | null; unicode_emoji?: string | null; icon?: string | null; id?: string | number | null };
 
 export type InputRow = { id?: number | null; components: Array<TextInput>; type: 1 };
 
@@ -504,13 +494,13 @@ export type IntegrationApplicationObject = { id: string; name: string; icon: str
 
 export type IntegrationObject = { id: string; name: string; account: AccountObject; application: IntegrationApplicationObject; scopes: Array<string>; type: string; enabled: boolean; user?: UserObject; guild_id?: string };
 
-export type InvitationObject = { url: string | null; bot_until: string | null };
+export type InvitationActionForm = { step: "create" | "post" | "set_bot" | "forget_bot"; channel_id?: string | number | null; content?: string; token?: string };
 
-export type InvitationStep = { step: "create" | "post" | "set_bot" | "forget_bot"; channel_id?: string | number | null; content?: string; token?: string };
+export type InvitationObject = { url: string | null; bot_until: string | null };
 
 export type InviteChannelObject = { id: string; type: number; name: string };
 
-export type InviteCreate = { max_age?: number | null; max_uses?: number | null; temporary?: boolean | null; unique?: boolean | null; target_type?: 1 | 2 | null; target_user_id?: string | number | null; target_application_id?: string | number | null; role_ids?: Array<string | number> | string | null; target_users_file?: string | null; target_user_ids?: Array<string | number> | null; flags?: string | number | null };
+export type InviteCreateForm = { max_age?: number | null; max_uses?: number | null; temporary?: boolean | null; unique?: boolean | null; target_type?: 1 | 2 | null; target_user_id?: string | number | null; target_application_id?: string | number | null; role_ids?: Array<string | number> | string | null; target_users_file?: string | null; target_user_ids?: Array<string | number> | null; flags?: string | number | null };
 
 export type InviteGuildObject = { id: string; name: string; icon: string | null; description: string | null; features: Array<string>; verification_level: number; nsfw_level: number; nsfw: boolean; splash: string | null; banner: string | null; vanity_url_code: string | null; premium_subscription_count: number };
 
@@ -518,9 +508,15 @@ export type InviteObject = { code: string; guild: InviteGuildObject; guild_id: s
 
 export type InviteRoleObject = { id: string; name: string; position: number; color: number; colors: RoleColorsObject; icon: string | null; unicode_emoji: string | null };
 
+export type JoinDecisionForm = { action: "APPROVED" | "REJECTED"; rejection_reason?: string | null };
+
+export type JoinRequestForm = { version?: string | null; form_fields: Array<FieldAnswerForm> };
+
 export type JoinRequestObject = { id: string; guild_id: string; user_id: string; user: UserObject; created_at: string; application_status: string; form_responses: Array<FieldObject>; reviewed_at: string | null; rejection_reason: string | null; actioned_by_user: UserObject | null; guild?: InviteGuildObject };
 
 export type JoinRequestsObject = { total: number; guild_join_requests: Array<JoinRequestObject> };
+
+export type JoinSourceObject = { code: string | null; inviter_id: string | null };
 
 export type JoinedObject = { guild_id: string; is_member: boolean };
 
@@ -528,7 +524,7 @@ export type KeyObject = { kid: string; n: string; e: string; kty: string; use: s
 
 export type KeysObject = { keys: Array<KeyObject> };
 
-export type Label = { id?: number | null; label: string; component: TextInput | StringSelect | UserSelect | RoleSelect | MentionableSelect | ChannelSelect | FileUpload | RadioGroup | CheckboxGroup | Checkbox; description?: string | null; type: 18 };
+export type LabelComponent = { id?: number | null; label: string; component: TextInput | StringSelect | UserSelect | RoleSelect | MentionableSelect | ChannelSelect | FileUpload | RadioGroup | CheckboxGroup | Checkbox; description?: string | null; type: 18 };
 
 export type ListedFollowerObject = { webhook_id: string; guild: SourceGuildObject; user: UserObject; paused: boolean };
 
@@ -538,11 +534,9 @@ export type ListedGuildsObject = { guilds: Array<ListedGuildObject>; total: numb
 
 export type LiveStageObject = { instance: StageInstanceObject; guild: ListedGuildObject; channel: InviteChannelObject; participant_count: number };
 
-export type Localized = { default: string; localizations?: { [key: string]: string } | null };
+export type LocalizedDescription = { default: string; localizations?: { [key: string]: string } | null };
 
 export type LocationObject = { location: string };
-
-export type Login = { login: string; password: string; undelete?: boolean };
 
 export type LoginCodeAccountObject = { username: string };
 
@@ -562,6 +556,10 @@ export type LoginCodeTicketObject = { ticket: string; number: string };
 
 export type LoginCodeTokenObject = { token?: string };
 
+export type LoginForm = { login: string; password: string; undelete?: boolean };
+
+export type LoginMethodsObject = { password: boolean; passkeys: Array<PasskeyObject>; identities: Array<IdentityObject>; operator_resets?: Array<OperatorResetObject>; recovery_key: boolean; recovery_key_created_at?: string };
+
 export type LoginObject = { user_id: string; token?: string; user_settings?: LoginSettings; mfa?: boolean; totp?: boolean; backup?: boolean; sms?: boolean; webauthn?: null; ticket?: string };
 
 export type LoginSettings = { locale: string; theme: string };
@@ -574,9 +572,13 @@ export type MemberPatch = { nick?: string | null; roles?: Array<string | number>
 
 export type MemberPut = { access_token: string; nick?: string | null; roles?: Array<string | number> | null; mute?: boolean | null; deaf?: boolean | null; flags?: string | number | null };
 
+export type MemberRecordObject = { user: UserObject; member: MemberObject | null; last_active: string | null; signals: Array<"flagged" | "reported" | "timed_out" | "queued" | "automod">; banned: boolean | null; former_names: Array<FormerNameObject>; invite: JoinSourceObject | null; notes: Array<ModeratorNoteObject> | null; actions: Array<AuditEntryObject> | null; users: Array<UserObject> };
+
+export type MemberVerificationObject = { enabled: boolean; version: string | null; description: string | null; form_fields: Array<FieldObject> };
+
 export type MembersAction = { action: "timeout" | "kick" | "ban" | "give_role" | "take_role" | "flag" | "unflag"; user_ids: Array<string | number>; role_id?: string | number | null; duration_seconds?: number | null; delete_message_seconds?: number };
 
-export type MembersActionObject = { done: Array<string>; failed: Array<Failure> };
+export type MembersActionObject = { done: Array<string>; failed: Array<BulkActionFailure> };
 
 export type MentionCountObject = { mention_count: number };
 
@@ -588,13 +590,13 @@ export type MenuOptionForm = { role_id: string | number; emoji?: ComponentEmoji 
 
 export type MenuOptionObject = { role_id: string; emoji: ReactionEmojiObject | null; label: string; problem: "author_left" | "author_not_allowed" | "role_unknown" | "role_too_high" | "role_too_powerful" | null };
 
-export type MessageAnswer = { data?: WebhookExecute | null; type: 4 };
+export type MessageCallback = { data?: WebhookExecute | null; type: 4 };
 
 export type MessageCount = { count: number; capped: boolean };
 
-export type MessageCreate = { content?: string | null; embeds?: Array<Embed> | null; allowed_mentions?: AllowedMentions | null; flags?: string | number | null; attachments?: Array<AttachmentRequest> | null; components?: Array<ActionRow | Section | TextDisplay | MediaGallery | FileDisplay | Separator | Container> | null; sticker_ids?: Array<string | number> | null; poll?: PollCreate | null; nonce?: string | number | null; enforce_nonce?: boolean | null; tts?: boolean | null; message_reference?: ReferenceRequest | null; shared_client_theme?: unknown; last_read_id?: string | number | null; archive_consent?: boolean; bridge_consent?: boolean; first_attempt_ms?: number | null; written_after_id?: string | number | null };
+export type MessageCreateForm = { content?: string | null; embeds?: Array<Embed> | null; allowed_mentions?: AllowedMentions | null; flags?: string | number | null; attachments?: Array<AttachmentRequest> | null; components?: Array<ActionRow | SectionComponent | TextDisplay | MediaGallery | FileDisplay | Separator | Container> | null; sticker_ids?: Array<string | number> | null; poll?: PollCreate | null; nonce?: string | number | null; enforce_nonce?: boolean | null; tts?: boolean | null; message_reference?: ReferenceRequest | null; shared_client_theme?: unknown; last_read_id?: string | number | null; archive_consent?: boolean; bridge_consent?: boolean; first_attempt_ms?: number | null; written_after_id?: string | number | null };
 
-export type MessageEdit = { content?: string | null; embeds?: Array<Embed> | null; allowed_mentions?: AllowedMentions | null; flags?: string | number | null; attachments?: Array<AttachmentRequest> | null; components?: Array<ActionRow | Section | TextDisplay | MediaGallery | FileDisplay | Separator | Container> | null; sticker_ids?: Array<string | number> | null; archive_consent?: boolean };
+export type MessageEdit = { content?: string | null; embeds?: Array<Embed> | null; allowed_mentions?: AllowedMentions | null; flags?: string | number | null; attachments?: Array<AttachmentRequest> | null; components?: Array<ActionRow | SectionComponent | TextDisplay | MediaGallery | FileDisplay | Separator | Container> | null; sticker_ids?: Array<string | number> | null; archive_consent?: boolean };
 
 export type MessageInteractionObject = { id: string; type: number; name: string; user: UserObject };
 
@@ -612,13 +614,15 @@ export type MfaLogin = { ticket: string; code: string };
 
 export type MfaLoginObject = { user_id: string; token: string; user_settings: LoginSettings };
 
-export type Modal = { custom_id: string; title: string; components: Array<InputRow | Label | TextDisplay> };
+export type Modal = { custom_id: string; title: string; components: Array<InputRow | LabelComponent | TextDisplay> };
 
-export type ModalAnswer = { data: Modal; type: 9 };
+export type ModalCallback = { data: Modal; type: 9 };
 
 export type ModalData = { id: string | number; custom_id: string; components: Array<SubmittedPart>; attachments?: Array<AttachmentRequest> | null };
 
 export type ModalRequest = { application_id: string | number; channel_id: string | number; nonce?: string | number | null; locale?: string | null; archive_consent?: boolean; data: ModalData; type: 5 };
+
+export type ModeratorActionObject = { id: string; user_id: string | null; action_type: number; target_id: string | null; reason: string | null; expires_at: string; effects: Array<UndoEffectObject> };
 
 export type ModeratorNoteObject = { id: string; user_id: string; author_id: string; content: string };
 
@@ -652,7 +656,7 @@ export type MySsoStart = { provider: string; purpose: "link" | "proof"; password
 
 export type MyUserPatch = { username?: string; global_name?: string | null; bio?: string | null; pronouns?: string | null; accent_color?: number | null; password?: string | null; new_password?: string | null; avatar?: string | null; banner?: string | null; email?: string | null };
 
-export type NewcomerObject = { ticket: string; mode: string; username: string; global_name: string | null };
+export type NewAccountObject = { token: string; show_verification_form: boolean };
 
 export type NotReady = { message: string; code: 0 | 10002 | 10003 | 10004 | 10005 | 10006 | 10007 | 10008 | 10009 | 10011 | 10013 | 10014 | 10015 | 10026 | 10029 | 10031 | 10057 | 10060 | 10061 | 10062 | 10063 | 10065 | 10066 | 10067 | 10070 | 10097 | 10129 | 20001 | 20002 | 20013 | 20016 | 20024 | 30001 | 30002 | 30003 | 30004 | 30005 | 30007 | 30008 | 30010 | 30013 | 30016 | 30018 | 30019 | 30031 | 30032 | 30033 | 30034 | 30038 | 30039 | 30045 | 30047 | 30058 | 30060 | 40005 | 40006 | 40007 | 40011 | 40032 | 40033 | 40060 | 40061 | 40067 | 40069 | 50001 | 50002 | 50003 | 50004 | 50005 | 50006 | 50007 | 50008 | 50009 | 50013 | 50014 | 50020 | 50021 | 50024 | 50025 | 50026 | 50027 | 50028 | 50033 | 50034 | 50035 | 50041 | 50045 | 50055 | 50068 | 50074 | 50081 | 50083 | 50109 | 50142 | 50159 | 50160 | 50161 | 50162 | 50167 | 50168 | 50173 | 60001 | 60002 | 60003 | 60008 | 60011 | 80000 | 80002 | 80003 | 80004 | 80006 | 80007 | 90001 | 110000 | 130000 | 150006 | 160002 | 160004 | 160005 | 160006 | 160011 | 160014 | 180000 | 200000 | 200001 | 220001 | 220002 | 220003 | 350000 | 500000 | 520001 | 520003 | 520006 | 990001 | 990002 | 990003 | 990004 | 990005 | 990020 | 990021 | 990022 | 990050 | 990051 | 990052 | 990053 | 990101 | 990102 | 990201 | 990202 | 990203 | 990204 | 990205 | 990206 | 990207 | 990208 | 990401 | 990402 | 990403 | 990404 | 990601 | 990651 | 990652 | 990901; documents_indexed: number; retry_after: number };
 
@@ -672,6 +676,10 @@ export type NthWeekday = { n: -1 | 1 | 2 | 3 | 4 | 5; day: number };
 
 export type NthWeekdayObject = { n: number; day: number };
 
+export type OAuthRedirectObject = { location: string };
+
+export type OAuthTokenObject = { access_token: string; expires_in: number; scope: string; token_type: string; refresh_token?: string; id_token?: string; guild?: GuildObject; webhook?: { [key: string]: unknown } };
+
 export type OccurrenceObject = { event_exception_id: string; original_scheduled_start_time: string; scheduled_start_time: string; scheduled_end_time: string | null; is_canceled: boolean; has_exception: boolean; attends: boolean };
 
 export type OnboardingObject = { guild_id: string; prompts: Array<PromptObject>; default_channel_ids: Array<string>; enabled: boolean; mode: number };
@@ -682,7 +690,9 @@ export type OperatorResetObject = { operator: string; created_at: string };
 
 export type Option = { type: number; name: string; description: string; required?: boolean; autocomplete?: boolean; choices?: Array<Choice>; options?: Array<Option>; channel_types?: Array<number>; min_value?: number; max_value?: number; min_length?: number; max_length?: number; name_localizations?: { [key: string]: string }; description_localizations?: { [key: string]: string }; name_localized?: string; description_localized?: string; file_types?: Array<string> };
 
-export type OptionForm = { type: 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11; name: string; name_localizations?: { [key: string]: string | null } | null; description: string; description_localizations?: { [key: string]: string | null } | null; required?: boolean | null; autocomplete?: boolean | null; choices?: Array<ChoiceForm> | null; channel_types?: Array<0 | 1 | 2 | 3 | 4 | 5 | 10 | 11 | 12 | 13 | 14 | 15 | 16> | null; min_value?: number | null; max_value?: number | null; min_length?: number | null; max_length?: number | null; file_types?: unknown };
+export type OptionForm = { title: string; id?: string | number | null; description?: string | null; emoji_id?: string | number | null; emoji_name?: string | null; emoji_animated?: boolean | null; role_ids?: Array<string | number> | null; channel_ids?: Array<string | number> | null };
+
+export type OptionInput = { type: number; name: string; value?: string | number | boolean | null; focused?: boolean; options?: Array<SubcommandInput> | null };
 
 export type OptionObject = { id: string; title: string; description: string; emoji: SettingsEmojiObject; role_ids: Array<string>; channel_ids: Array<string> };
 
@@ -704,7 +714,7 @@ export type PartialMemberObject = { roles: Array<string>; joined_at: string; nic
 
 export type PasskeyAccountObject = { recovery_key: string; token: string };
 
-export type PasskeyAnswer = { ticket: string; credential: string };
+export type PasskeyAssertionForm = { ticket: string; credential: string };
 
 export type PasskeyCheck = { credential: string };
 
@@ -726,13 +736,17 @@ export type PasskeySignupStart = { username: string; global_name?: string | null
 
 export type PasskeyStatusObject = { obsolete: boolean };
 
-export type PasswordGiven = { password: string };
+export type PasswordForm = { password: string };
+
+export type PermissionDryRunForm = { change: "role" | "delete_role" | "give_role" | "take_role" | "overwrites" | "sync"; role_id?: string | number | null; permissions?: string | number | null; user_ids?: Array<string | number> | null; channel_id?: string | number | null; permission_overwrites?: Array<OverwriteRequest> | null; parent_id?: string | number | null };
+
+export type PermissionDryRunObject = { gains: Array<VisibilityChangeObject>; losses: Array<VisibilityChangeObject> };
+
+export type PermissionExplanationObject = { allowed: boolean; reasons: Array<string> };
 
 export type PermissionsObject = { permissions: string };
 
 export type PermissionsPut = { permissions?: Array<CommandOverwriteForm> | null };
-
-export type PersonObject = { user: UserObject; member: MemberObject | null; last_active: string | null; signals: Array<"flagged" | "reported" | "timed_out" | "queued" | "automod">; banned: boolean | null; former_names: Array<FormerNameObject>; invite: ArrivalObject | null; notes: Array<ModeratorNoteObject> | null; actions: Array<AuditEntryObject> | null; users: Array<UserObject> };
 
 export type PinnedMessageObject = { pinned_at: string; message: MessageObject };
 
@@ -756,6 +770,8 @@ export type PollQuestion = { text: string };
 
 export type PollResultsObject = { answer_counts: Array<AnswerCountObject>; is_finalized: boolean };
 
+export type PollVoteForm = { answer_ids: Array<number> };
+
 export type PostObject = { id: string; type: number; guild_id: string; parent_id: string; owner_id: string; name: string; flags: number; last_message_id: string | null; rate_limit_per_user: number; thread_metadata: ThreadMetadataObject; message_count: number; total_message_sent: number; member_count: number; last_pin_timestamp?: string; applied_tags?: Array<string>; member?: ThreadMemberObject; newly_created?: boolean; message: MessageObject };
 
 export type PreferencesObject = { keywords: Array<string>; delay_s: number; quiet_hours: Array<QuietHours>; time_zone: string; allowed_user_ids: Array<string>; show_text: boolean; mail: "hourly" | "daily" | "never"; automatic_time_zone: boolean };
@@ -768,10 +784,6 @@ export type PreviewRequest = { channel_id: string | number; after?: string | num
 
 export type PreviewsForm = { channels: Array<PreviewRequest> };
 
-export type PrivateChannelCreate = { recipient_id?: string | number | null; recipients?: Array<string | number> | null; access_tokens?: Array<string> | null; nicks?: { [key: string]: string | null } | null };
-
-export type PrivateChannelObject = { id: string; type: number; last_message_id: string | null; recipients: Array<UserObject>; flags: number; last_pin_timestamp?: string | null; name?: string | null; icon?: string | null; owner_id?: string; nicks?: Array<{ [key: string]: string }> };
-
 export type PrivateUserObject = { id: string; username: string; global_name: string | null; avatar: string | null; discriminator: string; public_flags: number; flags: number; primary_guild: null; avatar_decoration_data: null; bot?: boolean; imported?: boolean; mfa_enabled: boolean; locale: string; verified?: boolean; email?: string | null; premium_type: number; banner: string | null; accent_color: number | null; bio?: string; pronouns?: string; token?: string; operator?: boolean };
 
 export type ProfileMetadata = { bio: string; pronouns: string; accent_color: number | null; banner: string | null; theme_colors: null; emoji: null; popout_animation_particle_type: null; profile_effect: null; guild_id?: string };
@@ -780,7 +792,7 @@ export type ProfileObject = { user: ProfileUserObject; user_profile: ProfileMeta
 
 export type ProfileUserObject = { id: string; username: string; global_name: string | null; avatar: string | null; discriminator: string; public_flags: number; flags: number; primary_guild: null; avatar_decoration_data: null; bot?: boolean; imported?: boolean; bio: string; banner: string | null; accent_color: number | null };
 
-export type PromptForm = { title: string; options: Array<onboarding_OptionForm>; id?: string | number | null; single_select?: boolean | null; required?: boolean | null; in_onboarding?: boolean | null; type?: 0 | 1 | null };
+export type PromptForm = { title: string; options: Array<OptionForm>; id?: string | number | null; single_select?: boolean | null; required?: boolean | null; in_onboarding?: boolean | null; type?: 0 | 1 | null };
 
 export type PromptObject = { id: string; title: string; options: Array<OptionObject>; single_select: boolean; required: boolean; in_onboarding: boolean; type: number };
 
@@ -836,13 +848,9 @@ export type RefreshedUrl = { original: string; refreshed: string | null };
 
 export type RefreshedUrls = { refreshed_urls: Array<RefreshedUrl> };
 
-export type Refusal = { source: "rest" | "gateway" | "interaction"; subject: string; reason: string; remedy: string; code: number; status: number; details: Array<string>; at_ms: number; count: number };
+export type RegisterForm = { username: string; password: string; global_name?: string | null; invite?: string | null; claim?: string | null; guild_creators?: "everyone" | "operators" };
 
-export type Register = { username: string; password: string; global_name?: string | null; invite?: string | null; claim?: string | null; guild_creators?: "everyone" | "operators" };
-
-export type Registered = { token: string; show_verification_form: boolean };
-
-export type Registration = { mode: string; mail: boolean; passkey_origin: string | null; providers: Array<ProviderObject>; identity: ServerIdentity; sso_only: boolean };
+export type RegistrationOptionsObject = { mode: string; mail: boolean; passkey_origin: string | null; providers: Array<ProviderObject>; identity: ServerIdentity; sso_only: boolean };
 
 export type RelationshipObject = { id: string; type: number; nickname: string | null; since: string; user?: UserObject; user_ignored: boolean };
 
@@ -876,15 +884,15 @@ export type ReportDecision = { state: "actioned" | "dismissed"; answer?: string 
 
 export type ReportObject = { id: string; guild_id: string | null; created_at: string; state: string; answer: string; decided_at: string | null; reporter: UserObject | null; user: UserObject | null; moderator: UserObject | null; category: string; comment: string; names: Array<string>; bio: string; channel_id: string | null; channel_name: string; message_id: string | null; context: Array<QuoteObject> };
 
-export type Requirement = { type: "email" | "account_age" | "membership"; retry_after: number | null };
-
-export type Reset = { token: string; password: string; code?: string | null };
+export type RequestLogEntry = { source: "rest" | "gateway" | "interaction"; subject: string; reason: string; remedy: string; code: number; status: number; details: Array<string>; at_ms: number; count: number };
 
 export type ResetLinkForm = { token: string };
 
 export type ResetLinkStatusObject = { username: string | null; restores_email?: boolean };
 
 export type ResetObject = { token?: string; user_id?: string; mfa?: boolean; totp?: boolean; backup?: boolean; sms?: boolean; webauthn?: null; ticket?: string; ended?: Array<ReviewItem>; backup_codes?: Array<BackupCodeObject> };
+
+export type ResetPasswordForm = { token: string; password: string; code?: string | null };
 
 export type ResourceObject = { type: number; message: MessageObject };
 
@@ -920,8 +928,6 @@ export type RoleMove = { target_id: string | number };
 
 export type RoleObject = { id: string; name: string; permissions: string; position: number; color: number; colors: RoleColorsObject; hoist: boolean; managed: boolean; mentionable: boolean; icon: string | null; unicode_emoji: string | null; flags: number; tags?: RoleTagsObject };
 
-export type RoleOfNew = { name?: string | null; permissions?: string | number | null; color?: number | null; colors?: RoleColors | null; hoist?: boolean | null; mentionable?: boolean | null; unicode_emoji?: string | null; icon?: string | null; id?: string | number | null };
-
 export type RolePatch = { name?: string | null; permissions?: string | number | null; color?: number | null; colors?: RoleColors | null; hoist?: boolean | null; mentionable?: boolean | null; unicode_emoji?: string | null; icon?: string | null };
 
 export type RolePosition = { id?: string | number | null; position?: number | null };
@@ -938,7 +944,7 @@ export type RouteObject = { protocol: string; host: string; port: number; ufrag:
 
 export type RuleCreate = { trigger_metadata?: TriggerMetadata | null; actions?: Array<ActionRequest> | null; enabled?: boolean | null; exempt_roles?: Array<string | number> | null; exempt_channels?: Array<string | number> | null; name: string; event_type: 1 | 2; trigger_type: 1 | 3 | 4 | 5 | 6 };
 
-export type RuleObject = { id: string; guild_id: string; creator_id: string; name: string; event_type: number; trigger_type: number; trigger_metadata: TriggerMetadataObject; actions: Array<ActionObject>; enabled: boolean; exempt_roles: Array<string>; exempt_channels: Array<string> };
+export type RuleObject = { id: string; guild_id: string; creator_id: string; name: string; event_type: number; trigger_type: number; trigger_metadata: TriggerMetadataObject; actions: Array<AutomodActionObject>; enabled: boolean; exempt_roles: Array<string>; exempt_channels: Array<string> };
 
 export type RulePatch = { trigger_metadata?: TriggerMetadata | null; actions?: Array<ActionRequest> | null; enabled?: boolean | null; exempt_roles?: Array<string | number> | null; exempt_channels?: Array<string | number> | null; name?: string; event_type?: 1 | 2; trigger_type?: 1 | 3 | 4 | 5 | 6 };
 
@@ -956,7 +962,9 @@ export type ScheduledEventObject = { id: string; guild_id: string; name: string;
 
 export type ScheduledMessageObject = { id: string; channel_id: string; scheduled_at: string; content: string; reply_to: string | null; ping: boolean; error: SendError | null; attachments: Array<AttachmentObject>; sticker_items: Array<StickerItemObject> };
 
-export type Section = { id?: number | null; components: Array<TextDisplay>; accessory: Button | OverflowMenu | Thumbnail; type: 9 };
+export type SearchResultsObject = { messages: Array<Array<FoundMessageObject>>; total_results: number; doing_deep_historical_index: boolean; threads: Array<ThreadObject>; members: Array<ThreadMemberObject> };
+
+export type SectionComponent = { id?: number | null; components: Array<TextDisplay>; accessory: Button | OverflowMenu | Thumbnail; type: 9 };
 
 export type SecureAccountForm = { password: string; new_password?: string | null; keep_method_id?: string | number | null };
 
@@ -979,6 +987,10 @@ export type ServerConfigObject = { gif_provider: string | null; direct_gifs: Dir
 export type ServerIdentity = { name: string; icon: string | null; privacy_url: string | null; terms_url: string | null; legal_notice_url: string | null };
 
 export type SessionStartLimit = { total: number; remaining: number; reset_after: number; max_concurrency: number };
+
+export type SessionStatusForm = { token: string };
+
+export type SessionStatusObject = { ended: boolean };
 
 export type SettingsEmojiObject = { id: string | null; name: string | null; animated: boolean };
 
@@ -1020,13 +1032,15 @@ export type SourceChannelObject = { id: string; name: string };
 
 export type SourceGuildObject = { id: string; name: string; icon: string | null };
 
-export type SsoAnswer = { ticket: string; provider: string; code: string; state: string; iss?: string | null };
+export type SsoCallbackForm = { ticket: string; provider: string; code: string; state: string; iss?: string | null };
 
 export type SsoLogin = { ticket: string; provider: string; code: string; state: string; iss?: string | null; undelete?: boolean };
 
-export type SsoLoginObject = { login?: LoginObject; newcomer?: NewcomerObject };
+export type SsoLoginObject = { login?: LoginObject; newcomer?: SsoSignupObject };
 
 export type SsoRegister = { ticket: string; username: string; global_name?: string | null; invite?: string | null; claim?: string | null; guild_creators?: "everyone" | "operators" };
+
+export type SsoSignupObject = { ticket: string; mode: string; username: string; global_name: string | null };
 
 export type SsoStart = { provider: string; force_login?: boolean };
 
@@ -1052,7 +1066,9 @@ export type StickerPatch = { name?: string; tags?: string; description?: string 
 
 export type StringSelect = { id?: number | null; custom_id: string; placeholder?: string | null; min_values?: number | null; max_values?: number | null; disabled?: boolean | null; required?: boolean | null; options: Array<SelectOption>; type: 3 };
 
-export type SubcommandForm = { type: 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11; name: string; name_localizations?: { [key: string]: string | null } | null; description: string; description_localizations?: { [key: string]: string | null } | null; required?: boolean | null; autocomplete?: boolean | null; choices?: Array<ChoiceForm> | null; channel_types?: Array<0 | 1 | 2 | 3 | 4 | 5 | 10 | 11 | 12 | 13 | 14 | 15 | 16> | null; min_value?: number | null; max_value?: number | null; min_length?: number | null; max_length?: number | null; file_types?: unknown; options?: Array<OptionForm> | null };
+export type SubcommandForm = { type: 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11; name: string; name_localizations?: { [key: string]: string | null } | null; description: string; description_localizations?: { [key: string]: string | null } | null; required?: boolean | null; autocomplete?: boolean | null; choices?: Array<ChoiceForm> | null; channel_types?: Array<0 | 1 | 2 | 3 | 4 | 5 | 10 | 11 | 12 | 13 | 14 | 15 | 16> | null; min_value?: number | null; max_value?: number | null; min_length?: number | null; max_length?: number | null; file_types?: unknown; options?: Array<CommandOptionForm> | null };
+
+export type SubcommandInput = { type: number; name: string; value?: string | number | boolean | null; focused?: boolean; options?: Array<ValueInput> | null };
 
 export type SubmittedInput = { custom_id: string; value?: string | boolean | null; values?: Array<string | number> | null };
 
@@ -1102,7 +1118,7 @@ export type ThreadMetadataObject = { archived: boolean; auto_archive_duration: n
 
 export type ThreadObject = { id: string; type: number; guild_id: string; parent_id: string; owner_id: string; name: string; flags: number; last_message_id: string | null; rate_limit_per_user: number; thread_metadata: ThreadMetadataObject; message_count: number; total_message_sent: number; member_count: number; last_pin_timestamp?: string; applied_tags?: Array<string>; member?: ThreadMemberObject; newly_created?: boolean };
 
-export type ThreadOrPostBody = { name: string; auto_archive_duration?: 60 | 1440 | 4320 | 10080 | null; rate_limit_per_user?: number | null; type?: 10 | 11 | 12 | null; invitable?: boolean | null; message?: MessageCreate | null; applied_tags?: Array<string | number> | null };
+export type ThreadOrPostBody = { name: string; auto_archive_duration?: 60 | 1440 | 4320 | 10080 | null; rate_limit_per_user?: number | null; type?: 10 | 11 | 12 | null; invitable?: boolean | null; message?: MessageCreateForm | null; applied_tags?: Array<string | number> | null };
 
 export type ThreadsObject = { threads: Array<ThreadObject>; members: Array<ThreadMemberObject>; has_more: boolean };
 
@@ -1110,7 +1126,7 @@ export type Thumbnail = { id?: number | null; media: UnfurledMedia; description?
 
 export type TokenForm = { client_id?: string; client_secret?: string; grant_type?: string; code?: string; redirect_uri?: string; code_verifier?: string; refresh_token?: string; scope?: string };
 
-export type TokenObject = { access_token: string; expires_in: number; scope: string; token_type: string; refresh_token?: string; id_token?: string; guild?: GuildObject; webhook?: { [key: string]: unknown } };
+export type TokenObject = { token: string };
 
 export type TopOptionForm = { type: 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11; name: string; name_localizations?: { [key: string]: string | null } | null; description: string; description_localizations?: { [key: string]: string | null } | null; required?: boolean | null; autocomplete?: boolean | null; choices?: Array<ChoiceForm> | null; channel_types?: Array<0 | 1 | 2 | 3 | 4 | 5 | 10 | 11 | 12 | 13 | 14 | 15 | 16> | null; min_value?: number | null; max_value?: number | null; min_length?: number | null; max_length?: number | null; file_types?: unknown; options?: Array<SubcommandForm> | null };
 
@@ -1122,31 +1138,33 @@ export type TotpEnabled = { token: string; backup_codes: Array<BackupCodeObject>
 
 export type TotpQr = { url: string; image: string };
 
-export type TotpQrAsked = { secret: string };
+export type TotpQrForm = { secret: string };
 
 export type TriggerMetadata = { keyword_filter?: Array<string> | null; regex_patterns?: Array<string> | null; allow_list?: Array<string> | null; presets?: Array<1 | 2 | 3> | null; mention_total_limit?: number | null; mention_raid_protection_enabled?: boolean | null };
 
 export type TriggerMetadataObject = { keyword_filter?: Array<string>; regex_patterns?: Array<string>; allow_list?: Array<string>; presets?: Array<number>; mention_total_limit?: number; mention_raid_protection_enabled?: boolean };
 
-export type Undo = { action_ids?: Array<string | number> | null; user_id?: string | number | null; seconds?: number; overwrite?: boolean };
+export type UndoEffectObject = { kind: string; outlook: "ready" | "done" | "changed" | "gone" | "forbidden" | "limit" | "manual"; id: string; name?: string; key?: string; count?: number; user_id?: string; channel_type?: number; old_value?: unknown; new_value?: unknown };
 
-export type UndoMine = { action_type: 20 | 22 | 24 | 72; user_ids: Array<string | number> };
+export type UndoForm = { action_ids?: Array<string | number> | null; user_id?: string | number | null; seconds?: number; overwrite?: boolean };
 
-export type UndoneObject = { undone: Array<string>; left: Array<undo_forms_ActionObject> };
+export type UndoOwnForm = { action_type: 20 | 22 | 24 | 72; user_ids: Array<string | number> };
+
+export type UndoneObject = { undone: Array<string>; left: Array<ModeratorActionObject> };
 
 export type UnfurledMedia = { url: string };
 
 export type UnreadStateObject = { id: string; last_message_id: string | null; last_read_id: string; mention_count: number; message_count: number | null };
 
-export type UpdateAnswer = { data?: WebhookEdit | null; type: 7 };
+export type UpdateCallback = { data?: WebhookEdit | null; type: 7 };
 
-export type UploadPlace = { upload_url: string; upload_filename: string; id?: string | number };
+export type UploadRequest = { filename: string; file_size: number; id?: string | number | null };
 
-export type UploadPlaces = { attachments: Array<UploadPlace> };
+export type UploadTargetObject = { upload_url: string; upload_filename: string; id?: string | number };
 
-export type UploadWish = { filename: string; file_size: number; id?: string | number | null };
+export type UploadTargetsObject = { attachments: Array<UploadTargetObject> };
 
-export type UploadsCreate = { files: Array<UploadWish> };
+export type UploadsCreate = { files: Array<UploadRequest> };
 
 export type UserInfoObject = { sub: string; preferred_username?: string; nickname?: string | null; picture?: string; locale?: string; email?: string | null; email_verified?: boolean };
 
@@ -1158,23 +1176,27 @@ export type UserSelect = { id?: number | null; custom_id: string; placeholder?: 
 
 export type UserSettingsPatch = { afk_timeout?: number; allow_accessibility_detection?: boolean; animate_emoji?: boolean; animate_stickers?: number; contact_sync_enabled?: boolean; convert_emoticons?: boolean; custom_status?: CustomStatus | null; default_guilds_restricted?: boolean; detect_platform_accounts?: boolean; developer_mode?: boolean; disable_games_tab?: boolean; enable_tts_command?: boolean; explicit_content_filter?: number; favorite_channels?: Array<string | number>; favorite_emojis?: Array<string>; friend_discovery_flags?: number; friend_source_flags?: FriendSources | null; gif_auto_play?: boolean; gif_consent?: "" | "KLIPY" | "GIPHY"; guild_checklists?: Array<string | number>; guild_folders?: Array<GuildFolder>; guild_positions?: Array<string | number>; inline_attachment_media?: boolean; inline_embed_media?: boolean; last_channel_id?: string | number | null; locale?: string; locale_confirmed?: boolean; message_display_compact?: boolean; native_phone_integration_enabled?: boolean; passwordless?: boolean; render_embeds?: boolean; render_reactions?: boolean; restricted_guilds?: Array<string | number>; show_current_game?: boolean; status?: "online" | "idle" | "dnd" | "invisible"; stream_notifications_enabled?: boolean; theme?: "dark" | "light"; timezone_offset?: number; view_nsfw_commands?: boolean; view_nsfw_guilds?: boolean };
 
+export type ValueInput = { type: number; name: string; value?: string | number | boolean | null; focused?: boolean };
+
 export type VanityObject = { code: string | null; uses: number };
 
 export type VanityPatch = { code: string | null };
 
-export type Verdict = { action: "APPROVED" | "REJECTED"; rejection_reason?: string | null };
-
-export type VerificationObject = { enabled: boolean; version: string | null; description: string | null; form_fields: Array<FieldObject> };
-
 export type VerificationPatch = { enabled?: boolean | null; description?: string | null; form_fields?: Array<FieldForm> | null };
 
-export type Verified = { user_id: string };
+export type VerificationRequirement = { type: "email" | "account_age" | "membership"; retry_after: number | null };
 
-export type Verify = { token: string };
+export type VerificationStatusObject = { verification_level: number; unmet: VerificationRequirement | null; skipped: Array<"email" | "phone"> };
+
+export type VerifiedEmailObject = { user_id: string };
+
+export type VerifyEmailForm = { token: string };
 
 export type ViewObject = { permissions: string; channels: { [key: string]: string } };
 
-export type VisitorAsked = { link?: string; username?: string };
+export type ViolationObject = { user: UserObject; channel_id: string | null; message_id: string | null; content: string; matched_keyword: string | null; matched_content: string | null; folded: boolean; signs: Array<string> };
+
+export type VisibilityChangeObject = { channel_ids: Array<string>; count: number; members: Array<MemberObject>; includes_you: boolean };
 
 export type VoiceCheckObject = { expires_in: number; routes: Array<RouteObject>; ice_servers: Array<IceServer> };
 
@@ -1188,13 +1210,9 @@ export type VoiceStateObject = { channel_id: string | null; user_id: string; ses
 
 export type VoiceStatusPut = { status?: string | null };
 
-export type Vote = { answer_ids: Array<number> };
-
 export type VotersObject = { users: Array<UserObject> };
 
 export type Wait = { message: string; code: 0 | 10002 | 10003 | 10004 | 10005 | 10006 | 10007 | 10008 | 10009 | 10011 | 10013 | 10014 | 10015 | 10026 | 10029 | 10031 | 10057 | 10060 | 10061 | 10062 | 10063 | 10065 | 10066 | 10067 | 10070 | 10097 | 10129 | 20001 | 20002 | 20013 | 20016 | 20024 | 30001 | 30002 | 30003 | 30004 | 30005 | 30007 | 30008 | 30010 | 30013 | 30016 | 30018 | 30019 | 30031 | 30032 | 30033 | 30034 | 30038 | 30039 | 30045 | 30047 | 30058 | 30060 | 40005 | 40006 | 40007 | 40011 | 40032 | 40033 | 40060 | 40061 | 40067 | 40069 | 50001 | 50002 | 50003 | 50004 | 50005 | 50006 | 50007 | 50008 | 50009 | 50013 | 50014 | 50020 | 50021 | 50024 | 50025 | 50026 | 50027 | 50028 | 50033 | 50034 | 50035 | 50041 | 50045 | 50055 | 50068 | 50074 | 50081 | 50083 | 50109 | 50142 | 50159 | 50160 | 50161 | 50162 | 50167 | 50168 | 50173 | 60001 | 60002 | 60003 | 60008 | 60011 | 80000 | 80002 | 80003 | 80004 | 80006 | 80007 | 90001 | 110000 | 130000 | 150006 | 160002 | 160004 | 160005 | 160006 | 160011 | 160014 | 180000 | 200000 | 200001 | 220001 | 220002 | 220003 | 350000 | 500000 | 520001 | 520003 | 520006 | 990001 | 990002 | 990003 | 990004 | 990005 | 990020 | 990021 | 990022 | 990050 | 990051 | 990052 | 990053 | 990101 | 990102 | 990201 | 990202 | 990203 | 990204 | 990205 | 990206 | 990207 | 990208 | 990401 | 990402 | 990403 | 990404 | 990601 | 990651 | 990652 | 990901; retry_after: number; global: boolean };
-
-export type WaysInObject = { password: boolean; passkeys: Array<PasskeyObject>; identities: Array<IdentityObject>; operator_resets?: Array<OperatorResetObject>; recovery_key: boolean; recovery_key_created_at?: string };
 
 export type WebhookCleanup = { seconds: number };
 
@@ -1202,15 +1220,15 @@ export type WebhookCleanupObject = { deleted: number };
 
 export type WebhookCreate = { name: string; avatar?: string | null };
 
-export type WebhookEdit = { content?: string | null; embeds?: Array<Embed> | null; allowed_mentions?: AllowedMentions | null; flags?: string | number | null; attachments?: Array<AttachmentRequest> | null; components?: Array<ActionRow | Section | TextDisplay | MediaGallery | FileDisplay | Separator | Container> | null; sticker_ids?: Array<string | number> | null; poll?: PollCreate | null };
+export type WebhookEdit = { content?: string | null; embeds?: Array<Embed> | null; allowed_mentions?: AllowedMentions | null; flags?: string | number | null; attachments?: Array<AttachmentRequest> | null; components?: Array<ActionRow | SectionComponent | TextDisplay | MediaGallery | FileDisplay | Separator | Container> | null; sticker_ids?: Array<string | number> | null; poll?: PollCreate | null };
 
-export type WebhookExecute = { content?: string | null; embeds?: Array<Embed> | null; allowed_mentions?: AllowedMentions | null; flags?: string | number | null; attachments?: Array<AttachmentRequest> | null; components?: Array<ActionRow | Section | TextDisplay | MediaGallery | FileDisplay | Separator | Container> | null; sticker_ids?: Array<string | number> | null; poll?: PollCreate | null; username?: string | null; avatar_url?: string | null; tts?: boolean | null; thread_name?: string | null; applied_tags?: Array<string | number> | null };
-
-export type WebhookLook = { name?: string; avatar?: string | null };
+export type WebhookExecute = { content?: string | null; embeds?: Array<Embed> | null; allowed_mentions?: AllowedMentions | null; flags?: string | number | null; attachments?: Array<AttachmentRequest> | null; components?: Array<ActionRow | SectionComponent | TextDisplay | MediaGallery | FileDisplay | Separator | Container> | null; sticker_ids?: Array<string | number> | null; poll?: PollCreate | null; username?: string | null; avatar_url?: string | null; tts?: boolean | null; thread_name?: string | null; applied_tags?: Array<string | number> | null };
 
 export type WebhookObject = { id: string; type: number; guild_id: string; channel_id: string; name: string; avatar: string | null; application_id: string | null; user?: UserObject; token?: string; url?: string; last_used_at?: string | null; paused?: boolean; source_guild?: SourceGuildObject; source_channel?: SourceChannelObject; feed?: boolean };
 
 export type WebhookPatch = { name?: string; avatar?: string | null; channel_id?: string | number | null };
+
+export type WebhookProfilePatch = { name?: string; avatar?: string | null };
 
 export type WelcomeChannelForm = { channel_id: string | number; description: string; emoji_id?: string | number | null; emoji_name?: string | null };
 
@@ -1219,8 +1237,6 @@ export type WelcomeChannelObject = { channel_id: string; description: string; em
 export type WelcomeScreenObject = { description: string | null; welcome_channels: Array<WelcomeChannelObject> };
 
 export type WelcomeScreenPatch = { description?: string | null; welcome_channels?: Array<WelcomeChannelForm> | null; enabled?: boolean | null };
-
-export type WhyObject = { allowed: boolean; reasons: Array<string> };
 
 export type WidgetChannelObject = { id: string; name: string; position: number };
 
@@ -1231,22 +1247,6 @@ export type WidgetObject = { id: string; name: string; instant_invite: string | 
 export type WidgetPatch = { enabled?: boolean | null; channel_id?: string | number | null };
 
 export type WidgetSettingsObject = { enabled: boolean; channel_id: string | null };
-
-export type accounts_TokenObject = { token: string };
-
-export type claims_GreetingObject = { service: string; bot: boolean; author: UserObject | null };
-
-export type oauth_LocationObject = { location: string };
-
-export type onboarding_OptionForm = { title: string; id?: string | number | null; description?: string | null; emoji_id?: string | number | null; emoji_name?: string | null; emoji_animated?: boolean | null; role_ids?: Array<string | number> | null; channel_ids?: Array<string | number> | null };
-
-export type sight_DryRunObject = { gains: Array<EffectObject>; losses: Array<EffectObject> };
-
-export type undo_forms_ActionObject = { id: string; user_id: string | null; action_type: number; target_id: string | null; reason: string | null; expires_at: string; effects: Array<undo_forms_EffectObject> };
-
-export type undo_forms_EffectObject = { kind: string; outlook: "ready" | "done" | "changed" | "gone" | "forbidden" | "limit" | "manual"; id: string; name?: string; key?: string; count?: number; user_id?: string; channel_type?: number; old_value?: unknown; new_value?: unknown };
-
-export type verification_VerificationObject = { verification_level: number; unmet: Requirement | null; skipped: Array<"email" | "phone"> };
 
 export type EventName =
   | "APPEALS_UPDATE"

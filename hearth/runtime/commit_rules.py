@@ -1,0 +1,133 @@
+"""The consequences that features attach to every commit, in the order in which they apply.
+
+A rule extends the change, so its consequence shares the transaction with its cause.
+"""
+
+from collections.abc import AsyncGenerator, Awaitable, Callable, Sequence
+from contextlib import asynccontextmanager
+
+from hearth.core.guilds.channels import Channel
+from hearth.core.guilds.events import AuditLogEntryCreate, ChannelUpdate
+from hearth.core.guilds.members import Member
+from hearth.core.oauth.integrations import Integration
+from hearth.core.voice.temporary_channels import derive_temporary_channels, with_moderated_fields
+from hearth.runtime.admissions import greeting_steps
+from hearth.runtime.change import Change
+from hearth.runtime.follow_ups import run_after
+from hearth.runtime.moderation.offboarding import offboard
+from hearth.runtime.moderation.role_offers import give_auto_role_on_release, stale_reaction_steps
+from hearth.runtime.moderation.undo import record_commit
+from hearth.runtime.outbox import Step
+from hearth.runtime.runtime import Runtime
+
+
+async def _record_for_undo(runtime: Runtime, change: Change) -> None:
+    if (call := change.call) and call.audit_entries and not call.is_recorded:
+        entries = call.audit_entries
+        rows = await record_commit(runtime, call.before, entries, change.save, change.removed)
+        change.store_only = [*change.store_only, *call.group_actions(rows)]
+
+
+async def _protect_moderated_room_fields(runtime: Runtime, change: Change) -> None:
+    if call := change.call:
+        change.save = [
+            with_moderated_fields(call.before, each, call.caller_id) for each in change.save
+        ]
+
+
+async def _give_auto_role(runtime: Runtime, change: Change) -> None:
+    if call := change.call:
+        change.save, change.events = await give_auto_role_on_release(
+            runtime, call.before, change.save, change.events
+        )
+
+
+async def _offboard_members(runtime: Runtime, change: Change) -> None:
+    if call := change.call:
+        extra = await offboard(
+            runtime, call.before, call.audit_entries, change.save, change.removed
+        )
+        change.save = [*change.save, *extra.save]
+        change.store_only = [*change.store_only, *extra.store_only]
+        change.events = [*change.events, *extra.events]
+
+
+async def _greet_members(runtime: Runtime, change: Change) -> None:
+    if call := change.call:
+        change.job_steps += greeting_steps(call.before, change.save, change.store_only)
+
+
+async def _remove_stale_menu_reactions(runtime: Runtime, change: Change) -> None:
+    if call := change.call:
+        steps = stale_reaction_steps(call.before, change.save, change.removed, call.message_id)
+        change.job_steps += steps
+
+
+async def _add_audit_entries(runtime: Runtime, change: Change) -> None:
+    if call := change.call:
+        change.save = [*change.save, *call.audit_entries]
+        change.events = [*change.events, *map(AuditLogEntryCreate, call.audit_entries)]
+
+
+async def _update_voice_rooms(runtime: Runtime, change: Change) -> None:
+    """Save the voice rooms whose permissions follow from the change."""
+    before = change.aggregate.snapshot
+    if before is None or before.guild is None:
+        return
+    rooms = {
+        room.id: room for room in derive_temporary_channels(before, change.save, change.removed)
+    }
+    if rooms:
+        save = [each for each in change.save if not (type(each) is Channel and each.id in rooms)]
+        events = [
+            e for e in change.events if not (type(e) is ChannelUpdate and e.channel.id in rooms)
+        ]
+        changed = [room for id, room in rooms.items() if before.channels.get(id, room) != room]
+        change.save = [*save, *rooms.values()]
+        change.events = [*events, *map(ChannelUpdate, changed)]
+    if any(type(each) is Channel and each.temporary for each in change.save):
+        change.on_stored.append(runtime.voice.temporary_channel_saved.set)
+
+
+async def _recheck_bots(runtime: Runtime, change: Change) -> None:
+    """Publish the bots whose sponsors change or leave, because they may gain or lose channels."""
+    before = change.aggregate.snapshot
+    if before is None or not before.integrations:
+        return
+    entities = [*change.save, *change.removed]
+    sponsor_ids = {entity.user_id for entity in entities if isinstance(entity, Member)}
+    included_ids = {entity.bot_id for entity in entities if isinstance(entity, Integration)}
+    change.publish_only = [
+        bot
+        for bot in before.integrations.values()
+        if bot.user_id in sponsor_ids and bot.bot_id not in included_ids
+    ]
+
+
+COMMIT_RULES: Sequence[Callable[[Runtime, Change], Awaitable[None]]] = (
+    # An undo reverts only what the caller did. The other rules then apply to that revert.
+    _record_for_undo,
+    _protect_moderated_room_fields,
+    _give_auto_role,
+    _offboard_members,
+    # The rest needs the final members and channels.
+    _greet_members,
+    _remove_stale_menu_reactions,
+    _add_audit_entries,
+    _update_voice_rooms,
+    _recheck_bots,
+)
+
+
+@asynccontextmanager
+async def apply_rules(
+    runtime: Runtime, change: Change, then: Sequence[Step]
+) -> AsyncGenerator[None]:
+    """Complete a change for the block that stores it, and run its steps afterward."""
+    aggregate_id = change.aggregate.id
+    async with run_after(runtime, aggregate_id, then) as entries:
+        for rule in COMMIT_RULES:
+            await rule(runtime, change)
+        with runtime.outbox.delegating(aggregate_id, change.job_steps) as job_entries:
+            change.store_only = [*change.store_only, *entries, *job_entries]
+            yield
