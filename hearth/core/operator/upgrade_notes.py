@@ -10,6 +10,71 @@ from collections.abc import Iterable
 from posixpath import normpath
 
 NOTES: dict[int, tuple[str, ...]] = {
+    94: (
+        "From a version before 0.2.0, stop all workers and nodes before you start this one. You"
+        " can roll back only to data format 76 or later. An older snapshot is still a plain"
+        " backup.",
+        "`/metrics` always needs a token, even from the same machine. Unless you have set"
+        " `metrics.token`, give your scraper the one that `hearth admin metrics-token` prints.",
+        "If you use a [reverse proxy](../install/reverse-proxy.md), update your copy of its"
+        " configuration from `hearth proxy` or `packaging/`. Then delete its old logs, whose URLs"
+        " can contain secrets.",
+        "A server with SQLite and LMDB now makes [local"
+        " backups](../operate/backups.md#local-backups), the first one a minute after the"
+        " upgrade. Plan for up to seven copies of the messages and metadata, or set"
+        " `backups.local = false`. Tools that copy the data directory should keep hard links or"
+        " skip `backups/local`. If you roll back for good, delete that directory.",
+        "Local backups keep deleted content for the undo period, a week by default, and"
+        " moderators' deletions for up to twice that. Update your privacy notice. `hearth admin"
+        " compact --delete-backups` erases them at once.",
+        "The alert `backup-offsite` stays until a backup has left the data's disk. If other"
+        " tools back up the server, run `hearth backups external`.",
+        "One person's files can take a quarter of the disk, unless you set `media.user_bytes` (0"
+        " means no limit) or use a bucket. The limit now includes their bots and webhooks. People"
+        " above it keep their files, but can't add any.",
+        "Uploads, exports and imports stop at the [`disk-low`"
+        " level](../operate/monitoring.md#disk-space). If that alert is active, free some space"
+        " first.",
+        "Hearth refuses to start if most uploaded files are missing. [Mount their"
+        " disk](../operate/files.md#files-on-another-disk), or run `hearth admin repair` if they"
+        " are lost.",
+        "A restore or rollback [keeps newer bans and other"
+        " restrictions](../operate/restore.md#restrictions-that-stay). To undo a rogue"
+        " administrator's, lift them afterward in the console, or with `hearth admin restriction"
+        " lift`.",
+        "`hearth admin guild delete` keeps the community for the undo period. Run `hearth admin"
+        " guild erase` too, to free its space, vanity URL and IDs at once. Until a rolling"
+        " upgrade ends, don't compact or import on a 0.2.0 node, which erases deleted"
+        " communities.",
+        "Tell owners to review their bots under Community settings → Integrations. A bot that"
+        " has more permissions than the person who added it keeps them until that person is"
+        " demoted or leaves. Before a manager leaves, another should take over their bots, feeds"
+        " and follows.",
+        "Existing [webhook URLs](../bots/webhooks.md) work until their creator is sanctioned or"
+        " demoted, or leaves as a manager. All managers saw the same URL, so owners should reset"
+        " those that a former manager could have copied.",
+        "Owners whose invites give roles get a notice, because moderators could copy those"
+        " codes. They should replace the invites, and check who has the roles.",
+        "AutoMod alerts quote a message only if all of their readers, including bots, can read"
+        " its channel. Restrict the alert channel to keep the quotes. Earlier alerts keep theirs"
+        " until somebody deletes them.",
+        "A syncing import pauses each channel that more roles can read here than at the source."
+        " Restrict the channel to continue. Template links give private channels only to the"
+        " community's administrators.",
+        "Existing DMs become read-only for two people who share no community, until they are"
+        " friends.",
+        "The first start removes edited-out text from existing forwards, and bystanders'"
+        " messages from decided reports. Only a backup keeps them.",
+        "A password reset also [ends what the account added in the last 30"
+        " days](../use/intruder.md#what-a-recovery-ends), including bot tokens. Its owner gets"
+        " the list, and must issue new ones.",
+        "Update your scripts: `POST /auth/login` takes `login`, and no longer `email`. Deleting"
+        " or transferring a community with a user's token needs `password`. `PATCH"
+        " /guilds/{id}/bots`, the `capped` fields, `bots_capped` in exports, the alert"
+        " `future-ids`, and `copy` and `copy_lag_s` in `hearth cluster --json` are gone.",
+        "Some schemas in the OpenAPI document have new names, so regenerate clients that use it."
+        " The manual's old addresses no longer redirect, so update your links.",
+    ),
     77: (
         "Version 0.1.0 printed no upgrade notes. If you have upgraded this server before, read the"
         " [notes of the older formats](upgrade-notes.md) once.",
