@@ -6,6 +6,7 @@ import os
 import random
 import stat
 import struct
+import time
 import unicodedata
 import zipfile
 from collections.abc import Iterator
@@ -20,6 +21,7 @@ from hearth.core.imports.reasons import REASONS
 from hearth.store.imports.archive import ImportArchive
 from hearth.store.imports.entries import MAX_FILES
 from hearth.store.imports.format_detection import detect_export_format
+from hearth.store.imports.import_folder import DiskImportFolder
 from hearth.store.imports.json_lists import MAX_VALUE_CHARS, JsonListReader
 
 FILES = {
@@ -127,13 +129,13 @@ def test_links_and_paths_that_lead_out_of_a_zip_are_named(tmp_path: Path) -> Non
 
 
 async def check(folder: Path, data: bytes) -> None:
-    with opened(folder, data) as archive:
-        await archive.verify()
+    path = written(folder, {"a.zip": data}) / "a.zip"
+    assert await DiskImportFolder(folder, wall=time.time).detect_format(str(path)) == "slack"
 
 
 @pytest.mark.parametrize("stream", [False, True])
 async def test_a_torn_or_damaged_zip_is_rejected(tmp_path: Path, stream: bool) -> None:
-    data = zipped(FILES, stream=stream, wide=True)
+    data = zipped(FILES | {"Export/users.json": b"[]"}, stream=stream, wide=True)
     await check(tmp_path, data)
     inner = zipped({"a.json": b"[]"})
     with zipfile.ZipFile(nested := io.BytesIO(), "w") as packed:
