@@ -30,6 +30,7 @@ from hearth.runtime.periodic import Backoff, supervise
 from hearth.runtime.runtime import Runtime
 from hearth.server.upgrades.snapshot_expiry import expire_snapshot
 from hearth.store.backups import swap
+from hearth.store.imports.import_folder import IMPORT_FOLDER_NAME
 from hearth.store.repair.originals import ORIGINALS_DIR
 from hearth.store.suspicion import report_suspicion
 from hearth.store.transfer import state
@@ -114,18 +115,24 @@ class DataCompactor:
 
     def _find_other_copies(self) -> list[str]:
         data, storage = self._data.absolute(), self._config.storage
-        names = snapshot.SNAPSHOT_DIR, swap.STAGING_DIR, state.PRE_TRANSFER_DIR, state.TRANSFER_DIR
-        folders = [
-            *(data / name for name in (*names, "exports", ORIGINALS_DIR, LOCAL_BACKUPS_DIR)),
-            *swap.list_replaced(data),
-        ]
+        names = (
+            snapshot.SNAPSHOT_DIR,
+            swap.STAGING_DIR,
+            state.PRE_TRANSFER_DIR,
+            state.TRANSFER_DIR,
+            "exports",
+            IMPORT_FOLDER_NAME,
+            ORIGINALS_DIR,
+            LOCAL_BACKUPS_DIR,
+        )
+        folders = [*(data / name for name in names), *swap.list_replaced(data)]
         elsewhere = {
             "PostgreSQL": storage.metadata,
             "Cassandra": storage.messages,
             "nodes that are not running": self._config.cluster.address,
         }
         return [
-            *(str(folder) for folder in folders if any(folder.glob("*"))),
+            *(str(folder) for folder in folders if any(map(Path.is_file, folder.rglob("*")))),
             *(name for name, address in elsewhere.items() if address),
         ]
 

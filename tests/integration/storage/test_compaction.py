@@ -63,10 +63,14 @@ def test_failures_raise_an_alert_and_other_copies_are_named(tmp_path: Path):
     full = hearth(*admin, "compact", HEARTH_STORAGE_RESERVE_BYTES=str(1 << 46))
     assert (full.returncode, full.stdout.count("too little space")) == (1, 3)
     assert "Deleted text" in hearth(*admin, "alert", "list").stdout
-    for folder in (kept, tmp_path / "upgrades/snapshot"):
+    archives = tmp_path / "imports"
+    for folder in (kept, archives, tmp_path / "upgrades/snapshot"):
         (folder / "messages").mkdir(parents=True)
+        (folder / "messages/old").touch()
+    (tmp_path / "exports/empty").mkdir(parents=True)
     done = hearth(*admin, "compact", "--delete-snapshot")
-    assert done.stdout.splitlines()[1:] == [f"Deleted data may remain in {kept}."]
+    named = [f"Deleted data may remain in {folder}." for folder in (archives, kept)]
+    assert done.stdout.splitlines()[1:] == named
     assert "Deleted text" not in hearth(*admin, "alert", "list").stdout
 
 
