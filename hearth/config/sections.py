@@ -468,7 +468,7 @@ class StorageConfig(Struct, frozen=True, kw_only=True):
 
     direct_uploads: Boolean = False
     """Whether clients send files straight to the bucket. Browsers need a CORS rule for this, which
-    `hearth doctor files` prints. Photos and videos still pass through Hearth."""
+    `hearth doctor files` prints. Photos, videos and audio still pass through Hearth."""
 
     s3_public_endpoint: PublicEndpoint | None = None
     """The URL at which clients reach the S3 server for direct downloads and uploads. If it is not

@@ -24,7 +24,7 @@ export const automod = texts("automod", {
   remove: {
     label: "Delete {name}",
     title: "Delete the rule {name}?",
-    text: "Its words and settings will be deleted. To keep them, turn the rule off instead.",
+    text: "Its words and settings will be deleted. You can restore it for a limited time in Community settings → Recovery.",
     action: "Delete",
   },
   editor: {
