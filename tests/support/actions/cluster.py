@@ -16,6 +16,7 @@ from hearth.core.ports.workers import RpcClient
 from hearth.core.rate_limits import RateLimitStatus
 from hearth.runtime import rpc
 from hearth.runtime.bus import MemoryBus
+from hearth.runtime.commit_rules import apply_rules
 from hearth.runtime.counters import AtomicCounters
 from hearth.runtime.handover import release_partitions
 from hearth.runtime.partitions import LedPartitions
@@ -97,13 +98,20 @@ class MemoryCluster:
         )
         self.logs.append(log)
         self.leaders.append(
-            Runtime(**options, log=log, bus=node, placement=node, partitions=LedPartitions(held))
+            Runtime(
+                **options,
+                apply_rules=apply_rules,
+                log=log,
+                bus=node,
+                placement=node,
+                partitions=LedPartitions(held),
+            )
         )
 
     def add_follower(self, **options: Any) -> None:
         """Start the worker at which calls enter, and let the leaders share their counters."""
         node = _Node(self, None)
-        self.follower = Runtime(**options, bus=node, placement=node)
+        self.follower = Runtime(**options, apply_rules=apply_rules, bus=node, placement=node)
         broker = MemoryBroker(self.follower.clock)
         for leader in self.leaders:
             leader.counters.shared = AtomicCounters(leader.counters, broker, leader.clock)

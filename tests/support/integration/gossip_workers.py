@@ -9,6 +9,7 @@ from hearth.core.guilds.partial import find_bots, replica_snapshot
 from hearth.core.operations import OperationResult
 from hearth.net.gateway.connection import Gateway
 from hearth.runtime import rpc
+from hearth.runtime.commit_rules import apply_rules
 from hearth.runtime.runtime import Runtime
 from tests.support.actions.cluster import InProcessRpc
 from tests.support.cluster.presence import share_presence
@@ -54,7 +55,9 @@ def worker_runtime(leader: Runtime, *, is_partial: bool = True) -> Runtime:
     """Return the runtime of a new worker."""
     shared = "metadata", "log", "blobs", "images", "bus", "clock", "ids", "tasks", "settings"
     link = WorkerLink(leader, is_partial=is_partial)
-    return Runtime(**{name: getattr(leader, name) for name in shared}, placement=link)
+    return Runtime(
+        **{name: getattr(leader, name) for name in shared}, apply_rules=apply_rules, placement=link
+    )
 
 
 class GossipWorkers:
