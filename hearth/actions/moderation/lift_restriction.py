@@ -177,6 +177,9 @@ async def _lift_guild(scope: GuildScope, restriction: KeptRestriction) -> bool:
     new = _reverted(scope.guild, restriction)
     if new.owner_id not in scope.snapshot.members:
         return False
+    if new.owner_id != scope.guild.owner_id:
+        # The operator's choice is final, or an owner in between could take the guild back.
+        await scope.runtime.write([], await scope.runtime.metadata.list_owner_actions(new.id))
     audit = AuditDraft(AuditAction.GUILD_UPDATE, new.id, [_RESTORED])
     return await _save(scope, scope.guild, new, audit, GuildUpdate())
 

@@ -228,7 +228,12 @@ CONSEQUENCES = (
     Consequence("channels with their old permissions", "channels", "changed", columns="overwrites"),
     Consequence("AutoMod rules that are lost or reverted", "automod_rules", "added changed"),
     Consequence("role menus that are lost or reverted", "role_menus", "added removed changed"),
-    Consequence("deleted communities that are back", "guilds", "removed"),
+    Consequence(
+        "deleted communities that are back",
+        "guilds",
+        "removed",
+        "id NOT IN (SELECT guild_id FROM {side}.deleted_guilds)",
+    ),
     Consequence(
         "deleted channels that are back",
         "channels",
@@ -602,7 +607,7 @@ def _count_rows(sql: sqlite3.Connection, each: Consequence) -> int:
         return sql.execute(f"SELECT count(*) FROM ({rows})").fetchone()[0]
 
     def where(side: str) -> str:
-        is_unknown = "{side}" in each.where and not _columns(sql, side, "deleted_channels")
+        is_unknown = "{side}" in each.where and not _columns(sql, side, f"deleted_{each.table}")
         return "true" if is_unknown else each.where.format(side=side)
 
     if each.change == "removed":

@@ -39,8 +39,9 @@ def keep_guild_restrictions(data: Comparison) -> None:
     for guild_id, old_id, new_id in owners:
         about = {"guild_id": guild_id, "user_id": old_id}
         data.record("owner", about, {"owner_id": old_id}, {"owner_id": new_id})
-    _keep_transfers_final(data)
+    _follow_owner_actions(data)
     _keep_departures(data)
+    _keep_demotions(data)
     _narrow_roles(data)
     _reorder_roles(data)
     _narrow_members(data, _add_denying_roles(data))
@@ -61,7 +62,8 @@ def _define_sets(data: Comparison) -> None:
         "shared_guilds": "SELECT id FROM main.guilds INTERSECT SELECT id FROM later_guilds",
         "complete_guilds": f"SELECT id FROM later_guilds WHERE {data.continues}"
         " AND (id, owner_id) IN (SELECT guild_id, user_id FROM later_members)"
-        " AND id NOT IN (SELECT guild_id FROM later_deleted_guilds)",
+        " AND id NOT IN (SELECT guild_id FROM later_deleted_guilds"
+        " EXCEPT SELECT guild_id FROM later_owner_actions WHERE is_deletion)",
     }
     for name, query in sets.items():
         data.sql.execute(f"CREATE TEMP TABLE {name} (id INTEGER PRIMARY KEY)")
@@ -88,14 +90,27 @@ def _replace_owners(data: Comparison) -> list[tuple[int, int, int]]:
     return transfers
 
 
-def _keep_transfers_final(data: Comparison) -> None:
-    """Give no former owner a right to take a guild back that they have lost since."""
-    if data.has("owner_actions"):
-        data.sql.execute(
-            "DELETE FROM main.owner_actions"
-            " WHERE NOT is_deletion AND id NOT IN (SELECT id FROM later_owner_actions)"
-            " AND guild_id IN (SELECT id FROM shared_guilds)"
-        )
+def _follow_owner_actions(data: Comparison) -> None:
+    """Let the newer data decide who can take a guild back, and erase no guild that is in use."""
+    if not data.has("owner_actions"):
+        return
+    shared = data.ids("SELECT id FROM shared_guilds")
+    live = shared - data.ids("SELECT guild_id FROM later_deleted_guilds")
+    for old, new in data.changed("owner_actions"):
+        if new is not None:
+            continue
+        if not old["is_deletion"]:
+            if old["guild_id"] in shared:
+                data.delete("owner_actions", old)
+        elif old["guild_id"] in live:
+            data.delete("owner_actions", old)
+            data.sql.execute(
+                "DELETE FROM main.deleted_guilds WHERE guild_id = ?", [old["guild_id"]]
+            )
+        else:  # It was erased or deleted again, so only an operator can bring it back.
+            data.update("owner_actions", old, {"user_id": None})
+    for transfer in data.added("owner_actions", f"{_MEMBERSHIP} AND NOT is_deletion"):
+        data.insert("owner_actions", transfer)
 
 
 def _key(row: Row) -> _Key:
@@ -165,6 +180,40 @@ def _keep_departures(data: Comparison) -> None:
     for row in data.later("departures", _MEMBERSHIP):
         data.insert("departures", row)
         data.update("departures", row, {name: value for name, value in row.items() if value})
+
+
+def _keep_demotions(data: Comparison) -> None:
+    """Keep the limits on the webhooks, invites and bots of demoted people."""
+    # A demotion gives its person's bots a sponsor, if they had none.
+    is_known = (
+        f"{_MEMBERSHIP} AND (guild_id, bot_id) IN (SELECT guild_id, user_id FROM main.members)"
+        " AND application_id IN (SELECT id FROM main.applications)"
+    )
+    for integration in data.added("integrations", is_known):
+        data.insert("integrations", integration)
+    # Version 0.2.0 knows no demotions. It pauses the same things after a kick.
+    if _is_new_column(data, "departures", "demoted"):
+        data.sql.execute(
+            "UPDATE main.departures SET expelled = 1 WHERE (guild_id, user_id) IN"
+            " (SELECT guild_id, user_id FROM later_departures WHERE demoted)"
+        )
+    # It limits either all bots of a guild, or none.
+    if _is_new_column(data, "integrations", "is_cap_deferred"):
+        has_capped_bot = (
+            "id IN (SELECT guild_id FROM later_integrations WHERE NOT is_cap_deferred"
+            " AND (guild_id, bot_id) IN (SELECT guild_id, bot_id FROM main.integrations))"
+        )
+        for guild in data.rows("guilds", has_capped_bot):
+            if "bots_capped" in guild:
+                about = {"guild_id": guild["id"]}
+                data.change("community", "guilds", guild, {"bots_capped": 1}, about)
+
+
+def _is_new_column(data: Comparison, table: str, column: str) -> bool:
+    """Return whether both sides have a table, and only the newer one has this column."""
+    if not data.has(table) or column in data.list_columns(f"main.{table}"):
+        return False
+    return column in data.list_columns(f"temp.later_{table}")
 
 
 def _keep_timeout_history(data: Comparison) -> None:

@@ -18,6 +18,7 @@ from hearth.core.bots.commands.models import CommandOverwrite, CommandPermission
 from hearth.core.community.models import WelcomeSettings
 from hearth.core.community.role_menus import RoleMenu
 from hearth.core.errors import UNAUTHORIZED
+from hearth.core.guilds.ownership import OwnerAction
 from hearth.core.oauth.integrations import Integration
 from hearth.core.operations import OPERATIONS, OPERATOR
 from hearth.core.permissions import P
@@ -330,6 +331,14 @@ async def test_a_former_owner_who_is_out_gets_nothing(app, tmp_path):
     await app.call("ban_user_from_guild", BOB, guild_id=GUILD, user_id=ANN)
     assert (await decide(app)).outdated == 1
     assert (await app.snapshot()).guild.owner_id == BOB
+
+
+async def test_a_returned_community_cannot_be_taken_back(app, tmp_path):
+    await play(app, tmp_path, owner)
+    transfer = OwnerAction(id=1, guild_id=GUILD, user_id=CAT, at_ms=1, is_deletion=False)
+    await app.leader.write([transfer])
+    await decide(app)
+    assert await app.leader.metadata.list_owner_actions(GUILD) == []
 
 
 async def test_a_deleted_account_leaves_the_list(app, tmp_path):

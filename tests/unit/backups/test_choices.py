@@ -123,7 +123,7 @@ REVERTED = {
     "role menus that are lost or reverted": "INSERT INTO role_menus"
     " SELECT id, 1, 2, 3, 0, 0, '[]' FROM guilds",
     "AutoMod rules that are lost or reverted": "UPDATE automod_rules SET enabled = NOT enabled",
-    "deleted communities that are back": "DELETE FROM guilds",
+    "deleted communities that are back": "INSERT INTO deleted_guilds SELECT id FROM guilds",
     "deleted channels that are back": "INSERT OR IGNORE INTO deleted_channels"
     " SELECT c.id, a.id FROM channels c, moderator_actions a",
     "users with their old username": "UPDATE users SET username = username || '2'",

@@ -37,6 +37,10 @@ BAN = f"INSERT INTO bans (guild_id, user_id, id) VALUES ({GUILD}, {BOB}, 5);"
 LEAVE = f"DELETE FROM members WHERE user_id = {BOB};"
 KICK = f"{LEAVE} INSERT INTO departures VALUES ({GUILD}, {BOB}, 1, 0, 0, 0, NULL, 0);"
 GIVE_ROLE = f"UPDATE members SET roles = '[{ROLE}]' WHERE user_id = {BOB};"
+HIDE = (
+    f"INSERT INTO deleted_guilds (guild_id) VALUES ({GUILD});"
+    f"INSERT INTO owner_actions VALUES (8, {GUILD}, {ANN}, 1, 1);"
+)
 DELETE_ROLE = f"DELETE FROM roles WHERE id = {ROLE};"
 
 
@@ -331,6 +335,66 @@ def test_a_newer_owner_is_let_in(restore: Restore, tmp_path: Path) -> None:
     restore(KICK + BAN, f"DELETE FROM bans; {join}; UPDATE guilds SET owner_id = {BOB}")
     assert (BOB,) in select(tmp_path / "older", "SELECT user_id FROM members")
     assert select(tmp_path / "older", "SELECT * FROM bans") == []
+
+
+def test_removals_stay_in_a_community_that_was_deleted_since(
+    restore: Restore, tmp_path: Path
+) -> None:
+    restore("DELETE FROM feeds", f"{LEAVE} DELETE FROM webhooks; {HIDE}")
+    assert kinds(tmp_path) == {"departure", "webhook"}
+    assert select(tmp_path / "older", "SELECT * FROM deleted_guilds") == []
+
+
+@pytest.mark.parametrize(
+    ("change", "restorers"),
+    [
+        ("", [(ANN,)]),
+        ("DELETE FROM owner_actions; DELETE FROM deleted_guilds", []),
+        ("DELETE FROM owner_actions", [(None,)]),
+        ("DELETE FROM guilds", [(None,)]),
+    ],
+    ids=["still deleted", "restored", "being erased", "erased"],
+)
+def test_a_deleted_community_follows_the_newer_data(
+    restore: Restore, tmp_path: Path, change: str, restorers: list[Any]
+) -> None:
+    restore(HIDE, change)
+    query = "SELECT user_id FROM owner_actions WHERE is_deletion"
+    assert select(tmp_path / "older", query) == restorers
+    assert len(select(tmp_path / "older", "SELECT * FROM deleted_guilds")) == len(restorers)
+
+
+def test_only_a_newer_transfer_can_be_taken_back(restore: Restore, tmp_path: Path) -> None:
+    transfer = f"INSERT INTO owner_actions VALUES (8, {GUILD}, {ANN}, 1, 0);"
+    restore("", f"DELETE FROM owner_actions; UPDATE guilds SET owner_id = {BOB}; {transfer}")
+    assert select(tmp_path / "older", "SELECT user_id FROM owner_actions") == [(ANN,)]
+
+
+def test_a_bot_keeps_its_new_sponsor(restore: Restore, tmp_path: Path) -> None:
+    before = (
+        "CREATE TEMP TABLE added AS SELECT * FROM integrations; DELETE FROM integrations;"
+        f"INSERT INTO members (guild_id, user_id, joined_at_ms) VALUES ({GUILD}, {BOT}, 1);"
+    )
+    restore(before, "INSERT INTO integrations SELECT * FROM added")
+    assert select(tmp_path / "older", "SELECT bot_id FROM integrations") == [(BOT,)]
+
+
+@pytest.mark.parametrize("is_demoted", [0, 1])
+def test_a_demotion_stays_in_a_version_without_demotions(
+    restore: Restore, tmp_path: Path, is_demoted: int
+) -> None:
+    before = (
+        "UPDATE guilds SET bots_capped = 0; ALTER TABLE departures DROP COLUMN demoted;"
+        "ALTER TABLE integrations DROP COLUMN is_cap_deferred;"
+    )
+    change = (
+        f"INSERT INTO departures VALUES ({GUILD}, {BOB}, 0, 0, 0, 0, NULL);"
+        f"ALTER TABLE departures ADD demoted INTEGER DEFAULT {is_demoted};"
+        f"ALTER TABLE integrations ADD is_cap_deferred INTEGER DEFAULT {1 - is_demoted};"
+    )
+    restore(before, change, is_rollback=True)
+    assert select(tmp_path / "older", "SELECT expelled FROM departures") == [(is_demoted,)]
+    assert select(tmp_path / "older", "SELECT bots_capped FROM guilds") == [(is_demoted,)]
 
 
 def test_leaving_ends_no_sanction(restore: Restore, tmp_path: Path) -> None:
