@@ -11,7 +11,7 @@ from msgspec import Struct
 
 from hearth.core.batches import batched
 from hearth.core.encryption import unseal
-from hearth.core.errors import INVALID_FORM, ApiError
+from hearth.core.errors import INVALID_FORM, UNKNOWN_GUILD, ApiError
 from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.core.operator.stamps import UNCONFIRMED_REASON
 from hearth.core.outbox import BATCH_PARAM, OutboxEntry, SealedBody
@@ -34,6 +34,10 @@ MAX_BACKOFF_S = 3600.0
 
 BATCH_SIZE = 500
 """Maximum number of members that one batch changes."""
+
+
+class _GuildDeletedError(Exception):
+    """A step waits until its guild is restored or erased."""
 
 
 def follow_up(
@@ -150,12 +154,20 @@ def unseal_body(runtime: Runtime, body: SealedBody, kind: type[T]) -> T:
 async def drain_outbox(runtime: Runtime) -> None:
     """Retry each abandoned entry in a task of its own, so that none holds up the others."""
     outbox, entries = runtime.outbox, await runtime.metadata.outbox_entries(runtime.jobs.partitions)
+    if entries:
+        deleted_ids = await _list_restorable_guilds(runtime)
+        entries = [entry for entry in entries if entry.params.get("guild_id") not in deleted_ids]
     now = runtime.clock.now()
     outbox.found_at = {entry.id: outbox.found_at.get(entry.id, now) for entry in entries}
     for id in outbox.backoffs.keys() - outbox.found_at.keys():
         del outbox.backoffs[id]
     for entry in entries:
         _start_retry(runtime, entry)
+
+
+async def _list_restorable_guilds(runtime: Runtime) -> set[int]:
+    actions = await runtime.metadata.list_owner_actions()
+    return {action.guild_id for action in actions if action.is_deletion}
 
 
 async def retry_earlier(runtime: Runtime, new: OutboxEntry) -> None:
@@ -187,6 +199,8 @@ async def _run(runtime: Runtime, entry: OutboxEntry, *, is_retry: bool) -> bool:
             elif await runtime.metadata.outbox_entry(entry.id):  # It may have just finished.
                 async with runtime.jobs.step(entry.partition_id):
                     await _call(runtime, entry, is_retry=True)
+    except _GuildDeletedError:
+        logger.info("step waits for a deleted community name=%s", entry.operation)
     except (ApiError, StorageError) as error:
         # A rejected step is dropped: its guild, channel or user is gone.
         if not isinstance(error, ApiError) or error.error.status >= 500:
@@ -210,7 +224,13 @@ async def _call(runtime: Runtime, entry: OutboxEntry, *, is_retry: bool) -> None
     body = operation.body and msgspec.msgpack.decode(entry.body, type=operation.body)
     params = entry.params | {"outbox_id": entry.id, "is_retry": int(is_retry)}
     while True:
-        result = await dispatch_operation(runtime, operation, SYSTEM, params, body)
+        try:
+            result = await dispatch_operation(runtime, operation, SYSTEM, params, body)
+        except ApiError as exc:
+            is_unknown = exc.error is UNKNOWN_GUILD
+            if is_unknown and params.get("guild_id") in await _list_restorable_guilds(runtime):
+                raise _GuildDeletedError from None
+            raise
         if BATCH_PARAM not in params or not result.value:
             return
         if not runtime.jobs.covers(entry.partition_id):

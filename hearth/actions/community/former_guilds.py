@@ -149,6 +149,7 @@ async def announce_guild(scope: GuildScope) -> None:
     # The copies of its messages in other guilds come back when the end of a deletion is published.
     ended = OwnerAction(id=0, guild_id=guild_id, user_id=None, at_ms=0, is_deletion=True)
     scope.publish((), delete=[ended])
+    runtime.outbox.wakeup.set()
     runtime.claims.wakeup.set()
     runtime.feeds.wakeup.set()
     runtime.voice.temporary_channel_saved.set()
@@ -186,6 +187,19 @@ async def reinstate_owner(scope: GuildScope, user_id: int) -> None:
             audit=[AuditDraft(AuditAction.GUILD_UPDATE, guild.id, [change])],
             events=[*events, *extra.events],
         )
+
+
+@operation(name="revoke_hidden_access")
+async def revoke_hidden_access(scope: GuildLeaderScope, guild_id: int) -> None:
+    """Delete an `invite`, a `webhook` or a `bot`, so that it doesn't come back with its guild."""
+    params = scope.params
+    deletion = scope.runtime.metadata.delete_hidden_access(
+        guild_id,
+        invite=str(params.get("invite", "")),
+        webhook_id=int(params.get("webhook", 0)),
+        bot_id=int(params.get("bot", 0)),
+    )
+    await redact(deletion)
 
 
 # Erasing

@@ -3,6 +3,7 @@
 import pytest
 
 from hearth.actions.guilds import guilds
+from hearth.actions.guilds.bans import BanSweeps
 from hearth.actions.messages.consumers.journal import drain
 from hearth.actions.messages.copy_sync import sync_stale
 from hearth.actions.messages.files.assets import find_asset
@@ -15,9 +16,13 @@ from hearth.core.errors import (
     UNKNOWN_GUILD,
     ApiError,
 )
+from hearth.core.guilds.bans import BanSweep
+from hearth.core.ids import MAX_ID
 from hearth.core.operations import OPERATOR, SYSTEM
 from hearth.core.users.events import EventsLost
+from hearth.runtime.follow_ups import drain_outbox, run_after
 from hearth.runtime.maintenance import finish_purges
+from hearth.runtime.outbox import Step
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, TEXT, AppHarness
 from tests.support.actions.ownership import proof
 from tests.support.integration.role_matrix import IMAGE
@@ -102,6 +107,30 @@ async def test_a_deleted_guild_comes_back_whole(app: AppHarness) -> None:
     assert await find_asset(app.leader, image)
     await pass_time(app, app.leader.settings.keep_deleted_s)
     assert (await texts(app), await former(app)) == (["minutes"], [])
+
+
+@pytest.mark.parametrize("ending", ["restore_my_former_guild", "erase_my_former_guild"])
+async def test_an_unfinished_step_waits_for_a_deleted_guild(app: AppHarness, ending: str) -> None:
+    leader = app.leader
+    await app.call("create_message", BOB, {"content": "spam"}, channel_id=TEXT)
+    sweep = BanSweep(guild_id=GUILD, user_id=BOB, oldest=0, newest=MAX_ID)
+    step = Step("run_ban_sweeps", {"guild_id": GUILD}, BanSweeps([sweep]))
+    async with run_after(leader, GUILD, [step]) as entries:
+        await leader.write(entries)
+        await prove(app, "delete_guild")
+
+    async def count_steps() -> int:
+        await app.run_job(drain_outbox)
+        await leader.tasks.wait("follow-up")
+        await leader.outbox.flush()
+        return len(await leader.metadata.outbox_entries())
+
+    assert await count_steps() == 1
+    assert not leader.outbox.found_at  # It doesn't count as overdue.
+    await prove(app, ending)
+    assert await count_steps() == 0
+    if ending == "restore_my_former_guild":
+        assert await texts(app) == []
 
 
 async def test_a_deleted_guild_is_erased_after_the_undo_period(app: AppHarness) -> None:

@@ -315,6 +315,7 @@ INTERNAL = {
     "remove_grant",
     "revoke_bot_access",
     "revoke_application_url",
+    "revoke_hidden_access",
     "revoke_planted_invite",
     "revoke_planted_webhook",
     "take_account_back",

@@ -146,15 +146,21 @@ class Grant(Struct, kw_only=True):
         )
 
 
-async def load_grants(runtime: Runtime, user_id: int, kinds: Collection[Access]) -> list[Grant]:
-    """Return a user's access of these kinds. Sessions and passwords are not included."""
+async def load_grants(
+    runtime: Runtime, user_id: int, kinds: Collection[Access], *, with_hidden: bool = False
+) -> list[Grant]:
+    """Return a user's access of these kinds. Sessions and passwords are not included.
+
+    `with_hidden` adds the access that would come back with a deleted guild.
+    """
     changes: list[SecurityEvent] = []
     if types := sorted({type for access in kinds for type in _ADDED_BY.get(access, ())}):
         after = first_id(runtime.wall_ms() - RECENT_MS)
         changes = await runtime.metadata.security_changes(user_id, types, after)
     grants: list[Grant] = []
     for access in kinds:
-        for grant in await _load(runtime, user_id, access):
+        hidden = await _load_hidden(runtime, user_id, access) if with_hidden else []
+        for grant in [*await _load(runtime, user_id, access), *hidden]:
             _apply_history(grant, changes)
             grants.append(grant)
     return grants
@@ -249,6 +255,37 @@ async def _load(runtime: Runtime, user_id: int, access: Access) -> list[Grant]:
             return await _load_guild_access(runtime, user_id, access)
         case _:
             raise ValueError(f"{access} has no stored grants")
+
+
+async def _load_hidden(runtime: Runtime, user_id: int, access: Access) -> list[Grant]:
+    """Return a user's invites, webhooks or recently added bots in deleted guilds."""
+    metadata = runtime.metadata
+
+    def build(guild_id: int, name: str, added_at_ms: int, **target: int | str) -> Grant:
+        step = Step("revoke_hidden_access", {"guild_id": guild_id, **target})
+        return Grant(access=access, step=step, name=name, added_at_ms=added_at_ms)
+
+    match access:
+        case Access.INVITE:
+            return [
+                build(row.guild_id, row.code, row.created_at_ms, invite=row.code)
+                for row in await metadata.list_hidden_invites(user_id)
+            ]
+        case Access.WEBHOOK:
+            return [
+                build(row.guild_id, row.name, created_ms(row.id), webhook=row.id)
+                for row in await metadata.list_hidden_webhooks(user_id)
+                if row.token_hash
+            ]
+        case Access.INSTALLED_BOT:
+            return [
+                build(row.guild_id, event.detail or "?", created_ms(event.id), bot=row.bot_id)
+                for id, event in (await _load_bot_additions(runtime, user_id)).items()
+                for row in await metadata.list_hidden_integrations(id)
+                if row.user_id == user_id
+            ]
+        case _:
+            return []
 
 
 async def _load_authorizations(runtime: Runtime, user_id: int) -> list[Grant]:
@@ -356,10 +393,15 @@ async def _load_rename(runtime: Runtime, user_id: int) -> list[Grant]:
     return [grant]
 
 
-async def _load_installs(runtime: Runtime, user_id: int) -> list[Grant]:
-    """Return the bots that a user has recently added to guilds, whoever owns them."""
+async def _load_bot_additions(runtime: Runtime, user_id: int) -> dict[int, SecurityEvent]:
+    """Return the last recent addition to a guild of each application."""
     after = first_id(runtime.wall_ms() - RECENT_MS)
     events = await runtime.metadata.security_changes(user_id, ["bot_added"], after)
+    return {event.target_id or 0: event for event in events}
+
+
+async def _load_installs(runtime: Runtime, user_id: int) -> list[Grant]:
+    """Return the bots that a user has recently added to guilds, whoever owns them."""
     return [
         Grant(
             access=Access.INSTALLED_BOT,
@@ -369,7 +411,7 @@ async def _load_installs(runtime: Runtime, user_id: int) -> list[Grant]:
             name=event.detail or "?",
             added_at_ms=created_ms(event.id),
         )
-        for id, event in {event.target_id or 0: event for event in events}.items()
+        for id, event in (await _load_bot_additions(runtime, user_id)).items()
         for row in await runtime.metadata.list_integrations(id)
         if row.user_id == user_id
     ]

@@ -134,7 +134,7 @@ async def plan_revocation(
         return grant.id != keep_method_id
 
     kinds = [access for access in Access if access not in _NOT_GRANTS and applies(access)]
-    for grant in await load_grants(runtime, user_id, kinds):
+    for grant in await load_grants(runtime, user_id, kinds, with_hidden=True):
         if should_end(grant):
             plan.end(grant)
     if applies(Access.PASSWORD) and await runtime.metadata.credential(user_id) is not None:

@@ -11,7 +11,7 @@ from hearth.runtime.scopes import PublicScope
 from hearth.store.metadata.schema import TABLES
 from tests.support.actions.console import run_admin
 from tests.support.actions.email import box
-from tests.support.actions.intruder import DAY_S, NEW_PASSWORD, PROOF, Planted
+from tests.support.actions.intruder import DAY_S, NEW_PASSWORD, PROOF, Planted, succeeds
 from tests.support.actions.sso import club
 
 __all__ = ["box", "club"]
@@ -53,6 +53,20 @@ async def fire(account, trigger, own, other):
             await run_admin(app, "transfer_guild", guild="Den", user="ann")
             await run_admin(app, "delete_user", user="dan")
     return None
+
+
+@pytest.mark.parametrize("age_days", [1, RECENT_DAYS + 1])
+async def test_a_recovery_reaches_into_a_deleted_community(app, box, club, monkeypatch, age_days):
+    account = Planted(app, box, club, monkeypatch)
+    own, other = await account.create()
+    await account.plant_lasting(other)
+    app.clock.seconds += age_days * DAY_S
+    await run_admin(app, "delete_guild_as_operator", guild="Den")
+    await fire(account, Trigger.RECOVERY, own, other)
+    await run_admin(app, "restore_guild_as_operator", guild="Den")
+    kinds = Access.INVITE, Access.WEBHOOK, Access.INSTALLED_BOT
+    works = [await succeeds(account.probes[access]()) for access in kinds]
+    assert works == [age_days > RECENT_DAYS] * len(kinds)
 
 
 @pytest.mark.parametrize(("planter", "age"), [("own", "new"), ("other", "new"), ("other", "old")])
