@@ -560,7 +560,8 @@ class MediaConfig(Struct, frozen=True, kw_only=True):
     user_bytes: Allowance | None = None
     """Maximum size of all files of one person, including those of their bots and webhooks. If it
     is not set, it is a quarter of the disk, or unlimited with a bucket. 0 means no limit. Deleted
-    files do not count. People above the limit keep their files, but can't add any.
+    files count only while moderators can restore them. People above the limit keep their files, but
+    can't add any.
     """
 
     guild_bytes: Bytes = 0

@@ -2,6 +2,7 @@
 
 import asyncio
 import shutil
+from pathlib import Path
 
 from hearth.core.backups.manifest import BLOBS_DIR
 from hearth.core.operator.disk_space import USER_FRACTION, low_space_threshold
@@ -19,9 +20,26 @@ async def max_user_bytes(settings: RuntimeSettings) -> int:
     """Return one person's allowance, or 0 for no limit. It grows when the disk is enlarged."""
     if settings.media.user_bytes is not None or settings.data is None:
         return settings.media.user_bytes or 0
-    blobs = settings.data / BLOBS_DIR
+    total_bytes, _ = await asyncio.to_thread(_measure_files_disk, settings.data)
+    return int(total_bytes * USER_FRACTION)
+
+
+async def max_recent_bytes(settings: RuntimeSettings) -> int:
+    """Return how much one person may upload until deleted files are gone, or 0 for no limit.
+
+    Beyond their allowance, nobody takes more of the disk than they leave for everybody else.
+    """
+    allowance_bytes = await max_user_bytes(settings)
+    if not allowance_bytes or settings.data is None:
+        return 0
+    total_bytes, free_bytes = await asyncio.to_thread(_measure_files_disk, settings.data)
+    room_bytes = free_bytes - low_space_threshold(total_bytes, settings.reserve_bytes)
+    return max(allowance_bytes, room_bytes)
+
+
+def _measure_files_disk(data: Path) -> tuple[int, int]:
+    """Return the size and the free space of the disk for uploaded files."""
+    blobs = data / BLOBS_DIR
     # An unmounted disk can leave a dangling link. The store then refuses the file.
-    disk = await asyncio.to_thread(
-        lambda: shutil.disk_usage(blobs if blobs.exists() else blobs.parent)
-    )
-    return int(disk.total * USER_FRACTION)
+    disk = shutil.disk_usage(blobs if blobs.exists() else data)
+    return disk.total, disk.free

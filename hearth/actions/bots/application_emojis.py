@@ -64,7 +64,9 @@ async def create_application_emoji(
             MAX_EMOJIS, {"message": f"Maximum number of emojis reached ({MAX_APPLICATION_EMOJIS})"}
         )
     _require_unique_name(body.name, others)
-    blob, image = await store_image(runtime, "image", body.image, MAX_EMOJI_BYTES)
+    blob, image = await store_image(
+        runtime, "image", body.image, MAX_EMOJI_BYTES, sender_id=scope.caller.user_id
+    )
     emoji = ApplicationEmoji(
         id=runtime.make_id(),
         application_id=application_id,

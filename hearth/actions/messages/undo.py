@@ -163,7 +163,12 @@ async def _undo_rows(
         rows += filter(None, [as_copy(message)])
         rows += [
             RetainedBlob(
-                action_id=action_id, name=str(file.id), blob=file.blob, message_id=message.id
+                action_id=action_id,
+                name=str(file.id),
+                blob=file.blob,
+                message_id=message.id,
+                uploader_id=message.author_id,
+                size=file.size,
             )
             for file in message.attachments
         ]

@@ -48,7 +48,8 @@ def build_avatar_asset(webhook: Webhook, hash: str, blob: bytes = b"", type: str
 
 async def store_webhook_avatar(runtime: Runtime, webhook: Webhook, data_uri: str) -> Asset:
     """Store the image of a data URI; return the row that the commit has to save."""
-    blob, content = await store_image(runtime, "avatar", data_uri)
+    sender_id = webhook.user_id or webhook.id
+    blob, content = await store_image(runtime, "avatar", data_uri, sender_id=sender_id)
     if blob.size > RESIZE_THRESHOLD_BYTES:
         try:
             return await resize_avatar(runtime, webhook, blob.hash)

@@ -4,6 +4,7 @@ import asyncio
 import hashlib
 import shutil
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from aiohttp.test_utils import make_mocked_request
@@ -14,10 +15,12 @@ from hearth.config import Config
 from hearth.config.sections import MediaConfig, ServerConfig, StorageConfig
 from hearth.core.errors import ApiError
 from hearth.core.messages.files.assets import Asset
+from hearth.core.messages.files.attachments import MediaLimits
 from hearth.core.operator.disk_space import low_space_threshold
 from hearth.core.ports.errors import StorageFullError, StorageOpenError
 from hearth.net.rest.files import FileRoutes
-from hearth.runtime.disk_space import file_reserve_bytes, max_user_bytes
+from hearth.runtime.disk_space import file_reserve_bytes, max_recent_bytes, max_user_bytes
+from hearth.runtime.settings import RuntimeSettings
 from hearth.server.bootstrap import open_runtime
 from hearth.server.operator.alerts import DISK_MISSING_ALERT, check_files_disk
 from hearth.server.storage.checks import check_stores
@@ -89,6 +92,18 @@ async def test_the_default_allowance_is_a_quarter(tmp_path: Path, configured: in
     expected = shutil.disk_usage(tmp_path).total // 4 if configured is None else configured
     async with open_runtime(config) as runtime:
         assert await max_user_bytes(runtime.settings) == expected
+
+
+@pytest.mark.parametrize(
+    ("allowance", "free", "limit"), [(None, 900, 850), (None, 100, 250), (0, 900, 0)]
+)
+async def test_recent_uploads_leave_as_much_as_they_take(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, allowance: int | None, free: int, limit: int
+) -> None:
+    media = MediaLimits(user_bytes=allowance)
+    settings = RuntimeSettings(data=tmp_path, reserve_bytes=0, media=media)
+    monkeypatch.setattr(shutil, "disk_usage", lambda _: SimpleNamespace(total=1000, free=free))
+    assert await max_recent_bytes(settings) == limit
 
 
 @pytest.mark.parametrize("files", [(), (b"old",)], ids=["no files", "files"])

@@ -161,10 +161,10 @@ async def test_no_original_reaches_the_bucket(samples, tmp_path, monkeypatch):
         photo = samples["a.jpeg"]
         for data in samples.values():
             await receive_upload(runtime, None, "file", "any.bin", None, pieces(data[:2], data[2:]))
-        await store_image(runtime, "avatar", data_uri(photo))
+        await store_image(runtime, "avatar", data_uri(photo), sender_id=1)
         await runtime.images.store_image(pieces(photo), len(photo), side=16)
         with pytest.raises(ApiError):
-            await store_image(runtime, "avatar", data_uri(photo[:300]))
+            await store_image(runtime, "avatar", data_uri(photo[:300]), sender_id=1)
         monkeypatch.setattr(pool, "REQUEST_TIMEOUT_S", -1)  # The worker fails.
         with pytest.raises(ApiError):
             await receive_upload(runtime, None, "file", "a.jpg", None, pieces(photo))

@@ -55,7 +55,9 @@ membership = models.RetainedMember(action_id=ACTION, guild_id=GUILD, user_id=BOB
 image = models.RetainedBlob(
     action_id=ACTION, name="a/b", blob=_asset.blob, user_id=BOB, asset=_asset
 )
-file = models.RetainedBlob(action_id=ACTION, name="956", blob=_asset.blob, message_id=MESSAGE)
+file = models.RetainedBlob(
+    action_id=ACTION, name="956", blob=_asset.blob, message_id=MESSAGE, uploader_id=BOB, size=5
+)
 deleted = Channel(id=DELETED, guild_id=GUILD, type=0, name="deleted")
 mark = models.DeletedChannel(channel_id=DELETED, action_id=ACTION)
 title = RetainedTitle(thread_id=CHANNEL, action_id=ACTION, user_id=BOB, name="Spam")

@@ -85,7 +85,9 @@ async def get_guild_emoji(scope: GuildScope, emoji_id: int) -> EmojiObject:
 )
 async def create_guild_emoji(scope: GuildScope, body: EmojiCreate) -> EmojiObject:
     """Create an emoji from a PNG, JPEG, GIF, WebP or AVIF of up to 256 KiB."""
-    blob, image = await store_image(scope.runtime, "image", body.image, MAX_EMOJI_BYTES)
+    blob, image = await store_image(
+        scope.runtime, "image", body.image, MAX_EMOJI_BYTES, sender_id=scope.caller.user_id
+    )
     count = sum(e.animated == image.animated for e in scope.snapshot.emojis.values())
     require_free_slot(
         count,

@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from hearth.actions.messages.files.quotas import require_storage_quota
+from hearth.actions.messages.files.quotas import charge_recent_bytes, require_storage_quota
 from hearth.core.commits import Entity
 from hearth.core.errors import invalid_form
 from hearth.core.messages.files.assets import Asset
@@ -54,10 +54,11 @@ def decode_image(field: str, data_uri: str, max_bytes: int) -> bytes:
 
 
 async def store_image(
-    runtime: Runtime, field: str, data_uri: str, max_bytes: int = MAX_ASSET_BYTES
+    runtime: Runtime, field: str, data_uri: str, max_bytes: int = MAX_ASSET_BYTES, *, sender_id: int
 ) -> tuple[Blob, MediaInfo]:
     """Store the image of a data URI without its metadata; reject other data, naming `field`."""
     data = decode_image(field, data_uri, max_bytes)
+    await charge_recent_bytes(runtime, sender_id, len(data))
     try:
         return await runtime.images.store_image(as_chunks(data), max_bytes)
     except InvalidImageError as bad:
@@ -89,7 +90,9 @@ async def prepare_image_change(
     """
     if not data_uri:
         return ImageChange(None, [], [Asset(path=path, hash=None, blob=b"", type="")])
-    blob, content = await store_image(scope.runtime, field, data_uri, max_bytes)
+    blob, content = await store_image(
+        scope.runtime, field, data_uri, max_bytes, sender_id=scope.caller.user_id
+    )
     hash = ("a_" if content.animated else "") + blob.hash.hex()[:32]
     asset = Asset(path=path, hash=hash, blob=blob.hash, type=asset_type(content), **owners)
     return ImageChange(hash, [await charge_asset(scope, asset, blob.size)], [])

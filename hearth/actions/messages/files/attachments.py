@@ -17,7 +17,7 @@ from msgspec import UNSET, Struct
 from msgspec.structs import replace
 
 from hearth.actions.messages.files.assets import local_image_url
-from hearth.actions.messages.files.quotas import require_storage_quota
+from hearth.actions.messages.files.quotas import charge_recent_bytes, require_storage_quota
 from hearth.core.errors import (
     FILE_TOO_LARGE,
     STORAGE_FULL,
@@ -179,6 +179,8 @@ async def count_upload(scope: SystemUserScope, body: UploadSize) -> None:
     wait_s = runtime.counters.uploads.use(key, body.size, max_bytes, runtime.clock.now())
     if wait_s:
         raise rate_limited(round(wait_s, 3))
+    if not body.is_stored:
+        await charge_recent_bytes(runtime, scope.aggregate.id, body.size)
 
 
 # On a crash: only state in memory is lost.

@@ -1,11 +1,17 @@
 """The storage quotas of people and guilds."""
 
+from hearth.core.errors import rate_limited
 from hearth.core.ports.preconditions import StorageQuota
-from hearth.runtime.disk_space import max_user_bytes
+from hearth.runtime.disk_space import max_recent_bytes, max_user_bytes
 from hearth.runtime.runtime import Runtime
 
 GUILD_RESERVATION_MS = 3_600_000
 """How long an upload takes guild quota from other members. No moderator can see or delete it."""
+
+HOUR_S = 3600
+
+RECENT_HOURS = 8
+"""Covers the time that a deleted file stays: `BLOB_GRACE_S`, and the wait for the hourly job."""
 
 
 async def require_storage_quota(
@@ -35,3 +41,22 @@ async def storage_quotas(
         reserved_since_ms=runtime.wall_ms() - GUILD_RESERVATION_MS,
     )
     return [quota] if quota.max_user_bytes or quota.max_guild_bytes else []
+
+
+async def charge_recent_bytes(runtime: Runtime, sender_id: int, size: int) -> None:
+    """Count a file before it is stored, or raise 429.
+
+    Deleted and refused files leave the allowance at once, but not the disk. So this limits what a
+    person has uploaded lately, whatever became of it.
+    """
+    max_bytes = await max_recent_bytes(runtime.settings)
+    if not max_bytes:
+        return
+    person_id = await runtime.metadata.find_person(sender_id)
+    counters, now = runtime.counters.uploads, runtime.clock.now()
+    hour = int(runtime.clock.wall() // HOUR_S)
+    counts = [counters.get((person_id, hour - age), now) for age in range(1, RECENT_HOURS)]
+    earlier_bytes = sum(count.amount for count in counts if count is not None)
+    window_s = RECENT_HOURS * HOUR_S
+    if counters.use((person_id, hour), size, max_bytes - earlier_bytes, now, window_s):
+        raise rate_limited(round(HOUR_S - runtime.clock.wall() % HOUR_S, 3))

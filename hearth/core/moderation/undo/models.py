@@ -208,3 +208,6 @@ class RetainedBlob(Struct, frozen=True, gc=False, kw_only=True):
     message_id: int | None = None
     user_id: int | None = None
     asset: Asset | None = None
+    uploader_id: int | None = None
+    """The sender whose allowance `size` counts against."""
+    size: int = 0

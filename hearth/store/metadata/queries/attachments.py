@@ -99,7 +99,8 @@ def _user_file_bytes(connection: SqlConnection, user_id: int) -> int:
     attached_bytes = _sum(connection, "size", f"attachments WHERE {sent}", ids)
     pending_bytes = _sum(connection, _RESERVED_BYTES, f"uploads u WHERE {sent}", ids)
     asset_bytes = _sum(connection, "size", f"assets WHERE {uploaded}", ids)
-    return attached_bytes + pending_bytes + asset_bytes
+    retained_bytes = _sum(connection, "size", f"kept_blobs WHERE {uploaded}", ids)
+    return attached_bytes + pending_bytes + asset_bytes + retained_bytes
 
 
 def _sum(connection: SqlConnection, expression: str, source: str, *parameters: Value) -> int:
@@ -161,6 +162,10 @@ class AttachmentQueries(BaseQueries):
         Files that earlier versions stored do not count.
         """
         return await self._database.read(lambda c: _user_file_bytes(c, user_id))
+
+    async def find_person(self, sender_id: int) -> int:
+        """Return the person whose allowance a user, bot or webhook uses."""
+        return await self._database.read(lambda c: _find_person(c, sender_id))
 
     async def check_quota(self, quota: StorageQuota) -> None:
         """Raise what a write with this precondition would raise now."""

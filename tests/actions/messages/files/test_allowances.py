@@ -4,10 +4,14 @@ from collections.abc import Awaitable
 
 import pytest
 
+from hearth.actions.messages.files import quotas
+from hearth.actions.messages.files.attachments import charge_upload_quota
+from hearth.actions.messages.files.garbage_collection import BLOB_GRACE_S
+from hearth.actions.moderation.undo.expiry import erase_expired
 from hearth.core.errors import BODY_TOO_LARGE, ApiError
 from hearth.core.messages.files.attachments import MediaLimits
 from hearth.core.permissions import DEFAULT_PERMISSIONS, P
-from tests.support.actions.app import ANN, BOB, GUILD, AppHarness
+from tests.support.actions.app import ANN, BOB, GUILD, TEXT, AppHarness
 from tests.support.actions.attachments import announce_upload, post, put_upload, uploaded_file
 from tests.support.actions.commands import BOT, add_bots
 from tests.support.actions.emojis import IMAGE, PNG, make
@@ -71,3 +75,36 @@ async def test_images_count_against_their_uploader(app: AppHarness) -> None:
     await assert_refused(post(app, await uploaded_file(app), who=ANN))
     await app.call("delete_guild_emoji", ANN, guild_id=GUILD, emoji_id=int(emoji["id"]))
     await post(app, await uploaded_file(app), who=ANN)
+
+
+async def test_files_count_while_a_moderator_can_restore_them(app: AppHarness) -> None:
+    allow(app, 9)
+    await post(app, await uploaded_file(app), who=BOB)
+    (message,) = await app.call("list_messages", ANN, channel_id=TEXT)
+    await app.call("delete_message", ANN, channel_id=TEXT, message_id=int(message["id"]))
+    await assert_refused(post(app, await uploaded_file(app), who=BOB))
+    app.clock.seconds += app.leader.settings.keep_deleted_s + 1
+    await app.run_job(erase_expired)
+    assert await app.leader.metadata.user_file_bytes(BOB) == 0
+
+
+async def test_files_that_nothing_refers_to_count_until_they_are_gone(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def max_recent_bytes(_: object) -> int:
+        return 2 * len(PNG)
+
+    await add_bots(app)
+    monkeypatch.setattr(quotas, "max_recent_bytes", max_recent_bytes)
+    await app.call("update_guild", ANN, {"icon": IMAGE}, guild_id=GUILD)
+    app.clock.seconds += quotas.HOUR_S
+    await app.call("update_guild", ANN, {"icon": IMAGE}, guild_id=GUILD)
+    app.clock.seconds += BLOB_GRACE_S
+    with pytest.raises(ApiError) as caught:
+        await quotas.charge_recent_bytes(app.leader, BOT, 1)
+    assert caught.value.error.status == 429
+    await charge_upload_quota(app.entry, BOB, 2 * len(PNG))
+    with pytest.raises(ApiError):
+        await charge_upload_quota(app.entry, BOB, 1)
+    app.clock.seconds += quotas.HOUR_S
+    await quotas.charge_recent_bytes(app.leader, BOT, len(PNG))
