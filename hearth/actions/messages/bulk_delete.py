@@ -37,7 +37,7 @@ PAGE_SIZE = 100
 """Also the maximum number of IDs in one event."""
 
 MAX_BULK_DELETE_AGE_MS = 14 * 24 * 3_600_000
-"""Maximum age for bulk deletion. Older messages must be deleted one by one."""
+"""Discord's maximum age for bulk deletion, on which bots rely."""
 
 
 @operation(
@@ -48,10 +48,10 @@ MAX_BULK_DELETE_AGE_MS = 14 * 24 * 3_600_000
     retry=Action(),
 )
 async def bulk_delete_messages(scope: MessageScope, body: BulkDelete) -> None:
-    """Delete 2 to 100 messages of the last two weeks. Missing messages are ignored."""
+    """Delete 2 to 100 messages of the last two weeks, or of `any_age`. Missing ones are ignored."""
     runtime = scope.runtime
     oldest_ms = runtime.wall_ms() - MAX_BULK_DELETE_AGE_MS
-    if any(created_ms(message_id) < oldest_ms for message_id in body.messages):
+    if not body.any_age and any(created_ms(id) < oldest_ms for id in body.messages):
         raise ApiError(MESSAGE_TOO_OLD)
     keys = [(scope.channel.id, message_id) for message_id in body.messages]
     await preload_messages(scope, keys)

@@ -585,6 +585,8 @@ class BulkDelete(Form, kw_only=True):
     """Request body for bulk_delete_messages."""
 
     messages: Annotated[list[Snowflake], Meta(min_length=2, max_length=100)]
+    any_age: bool = False
+    """Whether messages may be older than two weeks. A Hearth extension."""
 
     def problems(self) -> Iterable[FormProblem]:
         """Check that no message is named twice."""

@@ -317,6 +317,14 @@ async def test_a_bulk_delete_rejects_old_messages(app: AppHarness):
     assert len(await app.call("list_messages", BOB, channel_id=TEXT)) == 2
 
 
+async def test_old_messages_can_be_deleted_as_one_action(app: AppHarness):
+    ids = [await say(app), await say(app)]
+    app.clock.seconds += 14 * 24 * 3600 + 1
+    await app.call("bulk_delete_messages", CAT, {"messages": ids, "any_age": True}, channel_id=TEXT)
+    assert await app.call("list_messages", BOB, channel_id=TEXT) == []
+    assert len((await app.call("list_moderator_actions", ANN, guild_id=GUILD))["actions"]) == 1
+
+
 async def test_a_bulk_delete_needs_manage_messages(app: AppHarness):
     ids = [await say(app) for _ in range(2)]
     body = {"messages": ids}

@@ -1,9 +1,7 @@
 // Deletes messages of one channel with as few requests as the user's permissions allow.
 import { request } from "../../api/client.ts";
 import { Refusal } from "../../core/api/refusal.ts";
-import { createdMs } from "../../core/api/snowflake.ts";
 import type { Message } from "../../core/api/types.ts";
-import { serverNow } from "../../core/time/serverClock.ts";
 import { channels, may } from "../../store/guilds/channels.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
 import { apply } from "../../store/index.ts";
@@ -13,8 +11,6 @@ import { remove } from "./messages.ts";
 
 /** The most that one bulk deletion takes. */
 export const MAX_BULK_MESSAGES = 100;
-/** The server allows two weeks, and refuses the whole request for one older message. */
-const MAX_BULK_AGE_MS = (14 * 24 - 1) * 3_600_000;
 const DELETIONS_PER_SECOND = 5;
 const UNKNOWN_MESSAGE = 10008;
 
@@ -23,7 +19,7 @@ function allowsBulk(message: Message): boolean {
   const guild = guilds[channel?.guild_id ?? ""];
   // A bulk deletion counts as moderation, even of the user's own messages.
   if (!guild || (guild.mfa_level > 0 && !session.me?.mfa_enabled)) return false;
-  return may(channel, "MANAGE_MESSAGES") && serverNow() - createdMs(message.id) < MAX_BULK_AGE_MS;
+  return may(channel, "MANAGE_MESSAGES");
 }
 
 async function removeInBulk(queue: Set<Message>, isPageClosing: boolean): Promise<void> {
@@ -33,7 +29,7 @@ async function removeInBulk(queue: Set<Message>, isPageClosing: boolean): Promis
   for (const message of batch) queue.delete(message);
   const ids = batch.map(({ id }) => id);
   await request("POST", `/channels/${first.channel_id}/messages/bulk-delete`, {
-    body: { messages: ids },
+    body: { messages: ids, any_age: true },
     keepalive: isPageClosing || undefined,
   });
   apply("MESSAGE_DELETE_BULK", { ids, channel_id: first.channel_id });
