@@ -50,7 +50,9 @@ def encode_record(message: Message) -> bytes:
     """Return the record of `message`. It stores the time if the ID was ahead of the clock."""
     if message.own_time_ms is None:
         id = message.id
-        if not CORRECTIONS or created_ms(id) == raw_ms(id) + clock_shift_ms(id):
+        # A clock that has only fallen behind gives no time worth keeping.
+        is_certain = CORRECTIONS and CORRECTIONS[-1].is_final
+        if not is_certain or created_ms(id) == raw_ms(id) + clock_shift_ms(id):
             return _SHORT_PREFIX + _encode(message)[_FIELDS_BUT_LAST]
         message = replace(message, own_time_ms=created_ms(id))
     return _VERSION_PREFIX + _encode(message)

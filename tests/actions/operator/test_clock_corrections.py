@@ -173,3 +173,15 @@ async def test_a_clock_that_only_fell_behind_shortens_nothing(
     assert CORRECTIONS == []
     assert await timeout_minutes(machine, BOB) == 8
     assert machine.minutes_until((await read(app, poll_id))["poll"]["expiry"]) == 58
+
+
+async def test_a_clock_that_fell_behind_dates_no_message_before_an_earlier_one(
+    app: AppHarness, machine: Machine
+) -> None:
+    for shift_s in (0, -5 * HOUR, 0):
+        await machine.set(shift_s)
+        await machine.settle()
+        await app.call("create_message", BOB, {"content": "hi"}, channel_id=TEXT)
+    messages = await app.call("list_messages", BOB, channel_id=TEXT)
+    times = [message["timestamp"] for message in messages]
+    assert times == sorted(times, reverse=True)
