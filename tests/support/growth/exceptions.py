@@ -119,7 +119,7 @@ UNMEASURED = {
     """,
     "It is a step for one channel or community, in a situation that no case creates.": """
         cancel_retention_rules, delete_messages_of, delete_orphaned_messages, enable_expressions,
-        sweep_thread, delete_hidden_messages
+        sweep_thread, delete_hidden_messages, revoke_hidden_access
     """,
     "It handles one batch of a change to more members than any case has.": """
         restore_members, resume_queue_decision, resume_undo

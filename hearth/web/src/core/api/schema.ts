@@ -140,7 +140,7 @@ export type BulkBanObject = { banned_users: Array<string>; failed_users: Array<s
 
 export type BulkCommandForm = { name: string; name_localizations?: { [key: string]: string | null } | null; description?: string | null; description_localizations?: { [key: string]: string | null } | null; options?: Array<TopOptionForm> | null; default_member_permissions?: string | number | null; default_permission?: boolean | null; dm_permission?: boolean | null; contexts?: Array<0 | 1 | 2> | null; integration_types?: Array<0 | 1> | null; nsfw?: boolean | null; type?: 1 | 2 | 3 | null; id?: string | number | null };
 
-export type BulkDelete = { messages: Array<string | number> };
+export type BulkDelete = { messages: Array<string | number>; any_age?: boolean };
 
 export type Button = { id?: number | null; style: 1 | 2 | 3 | 4 | 5 | 6; custom_id?: string | null; label?: string | null; emoji?: ComponentEmoji | null; url?: string | null; sku_id?: string | number | null; disabled?: boolean | null; type: 2 };
 
