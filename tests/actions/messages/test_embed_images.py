@@ -2,10 +2,12 @@
 
 from collections.abc import AsyncIterator
 from typing import Any
+from unittest.mock import AsyncMock
 
 import pytest
 from msgspec.structs import replace
 
+from hearth.actions.messages.files import quotas
 from hearth.core.messages.files.attachments import IS_ANIMATED
 from hearth.core.messages.previews.embed_images import MAX_COPIES, portable_embeds
 from hearth.core.permissions import P
@@ -100,6 +102,16 @@ async def test_downloads_obey_storage_quotas(app: AppHarness, site: GifSite, quo
     message = await configure(app, site).post(f"{page} {site.url}/a.webm", embeds=[embed])
     preview = {"type": "link", "title": "Clip", "url": page}
     assert message["embeds"] == [{"type": "rich", **embed}, preview]
+
+
+async def test_downloads_count_as_recent_uploads(
+    app: AppHarness, site: GifSite, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(quotas, "max_recent_bytes", AsyncMock(return_value=10))
+    chat = configure(app, site)
+    for name in ("a", "b"):
+        await chat.post(f"{site.url}/{name}.png")
+    assert len(site.requests) == 1
 
 
 def test_an_export_names_the_copy() -> None:

@@ -1,5 +1,7 @@
 """The storage quotas of people and guilds."""
 
+import sys
+
 from hearth.core.errors import rate_limited
 from hearth.core.ports.preconditions import StorageQuota
 from hearth.runtime.disk_space import max_recent_bytes, max_user_bytes
@@ -43,8 +45,10 @@ async def storage_quotas(
     return [quota] if quota.max_user_bytes or quota.max_guild_bytes else []
 
 
-async def charge_recent_bytes(runtime: Runtime, sender_id: int, size: int) -> None:
-    """Count a file before it is stored, or raise 429.
+async def charge_recent_bytes(
+    runtime: Runtime, sender_id: int, size: int, *, is_stored: bool = False
+) -> None:
+    """Count a file before it is stored, or raise 429. One that `is_stored` already always counts.
 
     Deleted and refused files leave the allowance at once, but not the disk. So this limits what a
     person has uploaded lately, whatever became of it.
@@ -57,6 +61,6 @@ async def charge_recent_bytes(runtime: Runtime, sender_id: int, size: int) -> No
     hour = int(runtime.clock.wall() // HOUR_S)
     counts = [counters.get((person_id, hour - age), now) for age in range(1, RECENT_HOURS)]
     earlier_bytes = sum(count.amount for count in counts if count is not None)
-    window_s = RECENT_HOURS * HOUR_S
-    if counters.use((person_id, hour), size, max_bytes - earlier_bytes, now, window_s):
+    limit = sys.maxsize if is_stored else max_bytes - earlier_bytes
+    if counters.use((person_id, hour), size, limit, now, RECENT_HOURS * HOUR_S):
         raise rate_limited(round(HOUR_S - runtime.clock.wall() % HOUR_S, 3))

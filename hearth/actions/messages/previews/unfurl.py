@@ -7,6 +7,7 @@ effort: they are not retried after a failure or a crash.
 import asyncio
 import logging
 import re
+from contextlib import suppress
 from urllib.parse import urldefrag, urlsplit
 
 from msgspec.structs import replace
@@ -16,7 +17,7 @@ from hearth.actions.messages.files.attachments import (
     delete_files,
 )
 from hearth.actions.messages.files.local_links import names_local_object
-from hearth.actions.messages.files.quotas import require_storage_quota
+from hearth.actions.messages.files.quotas import charge_recent_bytes, require_storage_quota
 from hearth.actions.messages.previews.fetch import PreviewFetcher
 from hearth.actions.messages.render import (
     get_referenced_message,
@@ -36,6 +37,7 @@ from hearth.core.messages.previews.embeds import LinkPreview, missing_previews, 
 from hearth.core.messages.record import encode_record
 from hearth.core.operations import SYSTEM
 from hearth.core.permissions import P, resolve_permissions
+from hearth.core.ports.errors import StorageError
 from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import ChannelScope
@@ -236,7 +238,7 @@ class LinkUnfurler:
             # Another message may have started the request in the meantime.
             expires_at, task = self._cache.get(url, (0.0, None))
         if task is None or now >= expires_at:
-            task = self._runtime.tasks.start(self._fetch(url), name="preview")
+            task = self._runtime.tasks.start(self._fetch(url, author_id), name="preview")
             self._cache[url] = now + CACHE_TTL_S, task
         return await asyncio.shield(task)
 
@@ -246,15 +248,23 @@ class LinkUnfurler:
             host = urlsplit(url).hostname
         except ValueError:
             return False  # The text only looks like a link.
+        try:
+            await charge_recent_bytes(self._runtime, author_id, 0)
+        except (ApiError, StorageError):
+            return False
         use, pages = self._runtime.counters.use, self._runtime.counters.previews
         return not (
             await use(pages, author_id, int(HOURLY_FETCHES_PER_USER * scale), now)
             or await use(pages, host, int(HOURLY_FETCHES_PER_HOST * scale), now)
         )
 
-    async def _fetch(self, url: str) -> LinkPreview | None:
+    async def _fetch(self, url: str, author_id: int) -> LinkPreview | None:
         """Read a page; return None if it has nothing to show."""
         preview = await self._reader.fetch(url)
+        if preview is not None:
+            size = sum(file.size for file in _preview_files([preview], {}))
+            with suppress(StorageError):
+                await charge_recent_bytes(self._runtime, author_id, size, is_stored=True)
         self._runtime.jobs.completed["preview"] += 1
         if preview is None and url in self._cache:
             self._cache[url] = self._runtime.clock.now() + FAILURE_TTL_S, self._cache[url][1]
