@@ -47,7 +47,7 @@ OPERATIONS_LEFT_OUT = {
 EQUIVALENTS = {
     "act_on_guild_members": "bulk_ban_users_from_guild",
     "create_pin": "deprecated_create_pin",
-    "delete_guild": "delete_guild_by_post",
+    "delete_guild_by_post": "delete_guild",
     "delete_pin": "deprecated_delete_pin",
     "get_ways_in": "list_passkeys",
     "list_guild_bots": "list_guild_integrations",
@@ -118,10 +118,12 @@ FIELDS_LEFT_OUT = {
         "add_group_dm_user": "access_token nick",
         "list_application_commands list_guild_application_commands": "with_localizations",
     },
+    "For the CLI. The console's list names each restriction's community.": {
+        "list_kept_restrictions decide_kept_restrictions": "guild"
+    },
     "For the companion, which sees the games.": {"pair_voice_remote": "sets_activity"},
     "The client does the same through another field or operation.": {
         "create_dm": "recipient_id",
-        "login": "email",
         "search_guild_members": "match_part",
         "update_user_settings": "locale_confirmed favorite_channels",
         "create_message schedule_message": "attachments.is_spoiler",

@@ -20,7 +20,7 @@ SETTINGS = {
     "update_guild": Effects(
         "name description icon banner home_header public_updates_channel_id "
         "safety_alerts_channel_id afk_channel_id system_channel_id features rules_channel_id "
-        "owner_id",
+        "owner_id password",
         {
             UNSCANNED: "explicit_content_filter",
             NO_FEATURE: "premium_progress_bar_enabled",

@@ -129,7 +129,7 @@ async def test_a_rejected_action_keeps_no_receipt(app: AppHarness) -> None:
 async def crash_at(method: str, app: AppHarness, name: str, body: Any, **params: Any) -> None:
     """Run a call that dies when it reaches a method of the runtime."""
 
-    def crash(*args: object) -> None:
+    def crash(*args: object, **kwargs: object) -> None:
         raise ConnectionAbortedError
 
     with pytest.MonkeyPatch.context() as patch:

@@ -22,6 +22,7 @@ from hearth.core.voice.soundboard import Sound
 from tests.conformance.facts import schema_errors
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
 from tests.support.actions.interactions import InteractionEnv
+from tests.support.actions.operator import operate
 from tests.support.actions.voice_states import channel, grant, send_voice_state
 from tests.support.samples.audio_video import flac, mp3, opus, wav
 from tests.support.samples.images import data_uri, still
@@ -69,6 +70,7 @@ async def test_a_sound_is_created_changed_and_deleted(app: AppHarness) -> None:
     await app.call("delete_guild_soundboard_sound", ANN, **at)
     gone = {key: str(value) for key, value in at.items()}
     assert (await InteractionEnv(app).events())[0] == ("GUILD_SOUNDBOARD_SOUND_DELETE", 0, gone)
+    await operate(app, "erase_deleted_as_operator", {"guild": str(GUILD)})
     assert not await app.leader.metadata.filter_referenced_blobs([asset.blob])
     await app.expect_error(UNKNOWN_SOUND, "get_guild_soundboard_sound", ANN, **at)
 

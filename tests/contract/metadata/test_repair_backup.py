@@ -23,7 +23,7 @@ THREAD = 1 << 52
 
 SHORT_LIVED = {
     "authorization_codes", "claim_secrets", "ephemeral_messages", "guild_exports", "harvests",
-    "interactions", "outbox", "stream_positions", "upload_parts", "uploads",
+    "interactions", "kept_restrictions", "outbox", "stream_positions", "upload_parts", "uploads",
 }  # fmt: skip
 """An earlier version of their rows would repeat work, or accept a used code."""
 
@@ -62,7 +62,11 @@ def destroy(data: DamagedData, *tables: str) -> None:
 def test_one_bad_block_in_each_table_costs_nothing_and_needs_no_decision(data: DamagedData) -> None:
     data.sql("UPDATE channels SET bridge = NULL")
     before = data.rows()
-    assert [name for name in POLICIES if not before[name]] == ["erasures", "deleted_guilds"]
+    assert [name for name in POLICIES if not before[name]] == [
+        "erasures",
+        "deleted_guilds",
+        "file_senders",
+    ]
     # These come back with their values too, but the bridge is then paused.
     paused = {"imports", "bridged_channels"}
     data.blank(*[data.pages(name)[-1] for name in POLICIES])

@@ -24,7 +24,7 @@ NEEDS_NO_LOCK = {
         members recipients thread_members attachments uploads upload_parts saved_messages mentions
         scheduled_events attendances open_polls welcomes onboarding_answers emojis stickers sounds
         guild_exports imports imported_authors claims claim_requests claim_secrets audit_log
-        owner_actions
+        owner_actions kept_restrictions
         moderator_actions kept_members kept_messages kept_blobs kept_titles reports report_files
         moderator_notes appeals role_menus file_senders""",
     "It admits nobody while invites are paused.": "vanity_addresses origins",

@@ -172,6 +172,7 @@ async def test_saving_a_record_again_replaces_it(populated: SqlMetadataStore) ->
         replace(entities.security_event, alert=False),
         replace(entities.former_address, session_id=None),
         replace(entities.login_code, device=None, approved=False),
+        replace(entities.kept_restriction, name="Tea"),
     ]
     await populated.commit(changed, [])
     kinds = {type(entity) for entity in changed}

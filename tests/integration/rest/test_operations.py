@@ -145,7 +145,7 @@ SOCKET: dict[str, dict[str, Any]] = {
 """Operations of the operator with their bodies, in order. Only the Unix socket has them."""
 
 REFUSING: dict[str, tuple[dict[str, Any], str]] = {
-    "erase_guild_as_operator": ({"guild": "Run"}, "no such guild"),
+    "erase_guild_as_operator": ({"guild": "Run"}, "Unknown Guild"),
     "check_import": ({"kind": "dce"}, '"path"'),
     "show_import": ({"id": 1}, "Unknown Import"),
     "steer_import": ({"id": 1, "step": "pause"}, "Unknown Import"),
@@ -234,6 +234,11 @@ INTERNAL = {
     "restore_guild",
     "announce_guild",
     "reinstate_owner",
+    "move_guild_deadlines",
+    "move_poll_end",
+    "announce_role_invites",
+    "lift_guild_restriction",
+    "store_kept_restrictions",
     "delete_hidden_messages",
     "refresh_members",
     "restore_members",

@@ -42,6 +42,8 @@ TOLERATED = {
     "storage.reserve_bytes": str(1 << 46),
     "backups.place": "sftp://a@127.0.0.1:{closed}/a",
     "backups.public_keys": "{age_key}",
+    "backups.local": "false",
+    "backups.external": "true",
     "backups.sftp_key": "{folder}/none",
     "media.sticker_packs": "1234567890123456789",
     "voice.udp": "192.0.2.1:65535",

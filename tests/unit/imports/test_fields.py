@@ -59,6 +59,7 @@ FATES: list[tuple[str | type[Struct], type[Struct], dict[str, str]]] = [
         foreign.ForeignGuild,
         {
             "converted": "icon banner auto_role",
+            "stored, but no longer used": "bots_capped",
             "not exported, as the manual says": "splash discovery_splash home_header"
             " vanity_code widget_channel_id widget_code",
             "not exported, or a file could send DMs in anybody's name": "greeting_sender_id",

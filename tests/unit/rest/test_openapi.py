@@ -14,7 +14,6 @@ from hearth.core.errors import ERRORS, UNKNOWN_CHANNEL, ApiError, invalid_form, 
 from hearth.core.events.base import EVENTS
 from hearth.core.operations import OPERATIONS
 from hearth.core.serialization import Bits, Snowflake, encode
-from hearth.core.wire_names import wire_name
 from hearth.net.rest.oauth import TOKEN_ROUTES
 from hearth.net.rest.openapi import build_document
 from hearth.net.rest.reference import render_page
@@ -167,15 +166,12 @@ def test_replies_contain_all_fields() -> None:
     assert schemas.named["Other"]["required"] == []
 
 
-def test_structs_with_the_same_name_need_a_wire_name() -> None:
+def test_structs_with_the_same_name_are_rejected() -> None:
     schemas = SchemaBuilder()
     schemas.response_schema(Inner)
     namesake = type("Inner", (Struct,), {"__annotations__": {"z": int}})
     with pytest.raises(TypeError, match="share a schema name"):
         schemas.response_schema(namesake)
-    schemas.response_schema(wire_name("Pinned")(namesake))
-    schemas.response_schema(type("Subclass", (namesake,), {}))
-    assert {*schemas.named} == {"Inner", "Pinned", "Subclass"}
 
 
 @pytest.mark.parametrize(

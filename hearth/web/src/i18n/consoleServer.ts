@@ -127,7 +127,7 @@ export const consoleServer = texts("consoleServer", {
       delete: {
         action: "Delete local backups",
         title: "Delete all local backups?",
-        text: "Do this to erase deleted content for good. Hearth also compacts its data files, and then makes a new backup. You can no longer return to an earlier day with a local backup.",
+        text: "Do this to permanently erase deleted content. Hearth also compacts its data files, and then makes a new backup. You can no longer return to an earlier day with a local backup.",
       },
     },
     external: {

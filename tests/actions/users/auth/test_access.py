@@ -170,7 +170,6 @@ SECRETS = {
     Access.LOGIN_CODE: "login_codes",
     "Its secret is another service's or an application's.": "imports interactions",
     "Its bytes give no access.": """
-        owner_actions
         accounts used_challenges kept_blobs settings ephemeral_messages assets attachments
         notification_decisions known_devices""",
 }

@@ -50,7 +50,7 @@ async def test_a_removal_is_a_kick_that_can_be_undone(app, club, way_back):
     async def find_paused():
         snapshot = (await app.leader.load_aggregate(GUILD)).snapshot
         bot = await club.member("helper")
-        creations = await is_paused(app.leader, snapshot, dan, P.MANAGE_WEBHOOKS)
+        creations = await is_paused(app.leader, snapshot, dan, P.CREATE_INSTANT_INVITE)
         return {creations, bool(bot.holds & Hold.OWNER_EXPELLED)}
 
     club.users["dan"] = MEMBER

@@ -178,9 +178,10 @@ export const OFFSITE_ALERT = "backup-offsite";
 /** Ends the alert about the server's disk, because other tools make the backups. */
 export function ExternalButton(props: { server: Server }): JSX.Element {
   const run = async () => {
+    const { server } = props;
     await consoleCall("change_server_settings", { values: { "backups.external": true } });
     await consoleCall("delete_alert", { key: OFFSITE_ALERT });
-    await props.server.reload();
+    await server.reload();
   };
   return (
     <Button kind="quiet" onClick={() => ask({ ...text.backups.external, harmless: true, run })}>
