@@ -13,17 +13,20 @@ from hearth.core.errors import (
     INVALID_FORM,
     MAX_GUILDS,
     TRANSFER_REVERSIBLE,
+    UNAUTHORIZED,
     UNKNOWN_GUILD,
     ApiError,
 )
 from hearth.core.guilds.bans import BanSweep
 from hearth.core.ids import MAX_ID
 from hearth.core.operations import OPERATOR, SYSTEM
+from hearth.core.permissions import P
 from hearth.core.users.events import EventsLost
 from hearth.runtime.follow_ups import drain_outbox, run_after
 from hearth.runtime.maintenance import finish_purges
 from hearth.runtime.outbox import Step
-from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, TEXT, AppHarness
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
+from tests.support.actions.oauth import add_bot, create_application
 from tests.support.actions.ownership import proof
 from tests.support.integration.role_matrix import IMAGE
 
@@ -263,3 +266,30 @@ async def test_a_transfer_becomes_final(app: AppHarness, end: str) -> None:
     else:
         await app.call("transfer_guild", ROOT, {"guild": "Den", "user": str(CAT)})
     assert await app.leader.metadata.list_owner_actions() == []
+
+
+async def test_a_guild_that_comes_back_keeps_its_roles(app: AppHarness) -> None:
+    await create_application(app)
+    await add_bot(app, ANN, P.KICK_MEMBERS)
+    await app.call("add_guild_member_role", ANN, guild_id=GUILD, user_id=ANN, role_id=MODS)
+    reads = "list_guild_roles", "list_guild_members"
+    before = [await app.call(name, ANN, guild_id=GUILD) for name in reads]
+    assert any(role["managed"] for role in before[0])
+    await transfer(app, ANN, BOB)
+    await prove(app, "delete_guild", BOB)
+    for _ in range(2):  # The first response may be lost.
+        await prove(app, "restore_my_former_guild")
+    assert [await app.call(name, ANN, guild_id=GUILD) for name in reads] == before
+
+
+async def test_a_late_erasure_leaves_a_restored_guild_alone(app: AppHarness) -> None:
+    await transfer(app, ANN, BOB)
+    await app.call("start_erasing_guild", SERVER, guild_id=GUILD)
+    assert await former(app) == ["transferred"]
+    await pass_time(app, app.leader.settings.keep_deleted_s + 1)
+    assert await app.leader.metadata.list_owner_actions() == []
+
+
+@pytest.mark.parametrize("name", ["announce_guild", "reinstate_owner"])
+async def test_only_the_server_takes_the_steps_of_a_restore(app: AppHarness, name: str) -> None:
+    await app.expect_error(UNAUTHORIZED, name, BOB, guild_id=GUILD, user_id=BOB)

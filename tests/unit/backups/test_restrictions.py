@@ -384,6 +384,7 @@ def test_a_demotion_stays_in_a_version_without_demotions(
     restore: Restore, tmp_path: Path, is_demoted: int
 ) -> None:
     before = (
+        "DROP INDEX IF EXISTS departures_spare; DROP INDEX IF EXISTS integrations_spare;"
         "UPDATE guilds SET bots_capped = 0; ALTER TABLE departures DROP COLUMN demoted;"
         "ALTER TABLE integrations DROP COLUMN is_cap_deferred;"
     )
