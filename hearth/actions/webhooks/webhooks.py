@@ -2,11 +2,13 @@
 
 import secrets
 from collections.abc import Sequence
+from contextlib import suppress
 
 from msgspec import UNSET
 from msgspec.structs import replace
 
 from hearth.actions.messages.files.assets import IMAGE_BODY_BYTES
+from hearth.actions.users.auth.history import build_security_event, is_recorded_today
 from hearth.actions.webhooks.avatars import build_avatar_asset, store_webhook_avatar
 from hearth.actions.webhooks.followed_channels import add_source_fields
 from hearth.actions.webhooks.scopes import WebhookScope, WebhookTokenScope
@@ -17,6 +19,7 @@ from hearth.core.errors import (
     MAX_WEBHOOKS,
     MISSING_ACCESS,
     MISSING_PERMISSIONS,
+    UNAUTHORIZED,
     UNKNOWN_CHANNEL,
     UNKNOWN_WEBHOOK,
     WEBHOOK_WITHOUT_TOKEN,
@@ -45,7 +48,12 @@ from hearth.core.webhooks.models import (
     webhook_object,
     webhooks_in_channel,
 )
-from hearth.core.webhooks.tokens import TOKEN_BYTES, derive_reader_token, hash_webhook_token
+from hearth.core.webhooks.tokens import (
+    TOKEN_BYTES,
+    derive_reader_token,
+    hash_webhook_token,
+    uses_stored_token,
+)
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.moderation.paused import is_webhook_paused
 from hearth.runtime.refetch import refetch
@@ -75,7 +83,7 @@ async def create_webhook(scope: ChannelScope, body: WebhookCreate) -> WebhookObj
     """Create a webhook. If a bot creates it, it belongs to the bot's application."""
     application_id = scope.caller.user_id if scope.caller.kind == "bot" else None
     webhook = await add_webhook(scope, scope.channel, body, application_id)
-    return (await _serialize_webhooks(scope, [webhook]))[0]
+    return (await _serialize_webhooks(scope, [webhook], is_new=True))[0]
 
 
 async def add_webhook(
@@ -199,6 +207,20 @@ async def replace_webhook_token(scope: WebhookScope) -> WebhookObject:
         events=[WebhooksUpdate(after.channel_id)],
     )
     return (await _serialize_webhooks(scope, [after]))[0]
+
+
+@operation(lock="call")
+async def replace_reader_tokens(scope: GuildScope, reader_id: int) -> None:
+    """Replace one user's URLs for a guild's webhooks, because an intruder may have copied them."""
+    if scope.caller.kind != "system":
+        raise ApiError(UNAUTHORIZED)
+    webhooks = [
+        replace(webhook, recovered_ids=(*webhook.recovered_ids, reader_id))
+        for webhook in scope.snapshot.webhooks.values()
+        if webhook.application_id is None  # No user sees an application's token.
+    ]
+    channel_ids = {webhook.channel_id for webhook in webhooks}
+    await scope.commit(save=webhooks, events=[*map(WebhooksUpdate, channel_ids)])
 
 
 @operation("DELETE", "/webhooks/{webhook_id}", needs=P.MANAGE_WEBHOOKS, lock="call")
@@ -334,7 +356,9 @@ def _key_purpose(webhook: Webhook) -> str:
 def _with_new_token(runtime: Runtime, webhook: Webhook) -> Webhook:
     token = secrets.token_urlsafe(TOKEN_BYTES)
     sealed = runtime.seal(_key_purpose(webhook), token.encode())
-    return replace(webhook, token_hash=hash_webhook_token(token), sealed_token=sealed)
+    return replace(
+        webhook, token_hash=hash_webhook_token(token), sealed_token=sealed, recovered_ids=()
+    )
 
 
 def serialize_with_token(
@@ -367,12 +391,12 @@ def _serialize_for_member(scope: GuildScope, webhook: Webhook) -> WebhookObject:
     caller_id = scope.caller.user_id
     if not webhook.token_hash or webhook.application_id not in (None, caller_id):
         return webhook_object(webhook)
-    is_own = caller_id in (webhook.user_id, webhook.application_id)
+    is_own = caller_id in (webhook.user_id, webhook.application_id) and uses_stored_token(webhook)
     return serialize_with_token(scope.runtime, webhook, None if is_own else caller_id)
 
 
 async def _serialize_webhooks(
-    scope: GuildScope, webhooks: Sequence[Webhook]
+    scope: GuildScope, webhooks: Sequence[Webhook], *, is_new: bool = False
 ) -> list[WebhookObject]:
     """Serialize webhooks for a manager."""
     if not webhooks:
@@ -389,4 +413,19 @@ async def _serialize_webhooks(
         result.paused = await is_webhook_paused(runtime, scope.snapshot, webhook) or UNSET
         await add_source_fields(runtime, result, webhook)
         results.append(result)
+    if not is_new and any(result.token for result in results):
+        await _record_view(scope)
     return results
+
+
+async def _record_view(scope: GuildScope) -> None:
+    """Record that a session has seen its user's URLs, so that a recovery can replace them."""
+    if scope.caller.kind != "user":
+        return
+    guild, user_id = scope.guild, scope.caller.user_id
+    event = await build_security_event(
+        scope, "webhook_urls_viewed", guild.name, user_id=user_id, target_id=guild.id
+    )
+    if not await is_recorded_today(scope.runtime, event.row):
+        with suppress(ApiError):  # A full disk doesn't stop reads.
+            await scope.runtime.write([event.row])

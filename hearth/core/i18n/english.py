@@ -123,6 +123,7 @@ ENGLISH: Final = Translations(
         bot="recent bot tokens, secrets or endpoints",
         application_url="recent redirect or install URLs",
         webhook="recent webhooks",
+        webhook_url="your URLs of recently viewed webhooks",
         invite="recent invites",
         integration="bots that were recently added to communities",
     ),

@@ -38,6 +38,7 @@ class AccessTexts(Struct, frozen=True, gc=False, kw_only=True):
     bot: str
     application_url: str
     webhook: str
+    webhook_url: str
     invite: str
     integration: str
 

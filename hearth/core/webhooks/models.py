@@ -48,6 +48,8 @@ class Webhook(Struct, frozen=True, gc=False, kw_only=True):
 
     They need no creator who can manage them, but a sanction or a later demotion pauses them.
     """
+    recovered_ids: tuple[int, ...] = ()
+    """A user's ID for each time that the recovery of their account replaced their token."""
 
     def taken_over_by(self, user_id: int) -> "Webhook":
         """Return the webhook, dependent on this user's access. The operator's ID is 0."""

@@ -26,14 +26,21 @@ def hash_webhook_token(token: str) -> bytes:
 def derive_reader_token(key: bytes, webhook: Webhook, reader_id: int) -> str:
     """Return a reader's own token for a webhook."""
     reader = reader_id.to_bytes(_ID_BYTES)
-    signature = keyed_hash(key, f"webhook reader {webhook.id}", webhook.token_hash + reader)
+    seed = webhook.token_hash + reader * (1 + webhook.recovered_ids.count(reader_id))
+    signature = keyed_hash(key, f"webhook reader {webhook.id}", seed)
     stretched = hashlib.shake_256(signature).digest(TOKEN_BYTES - _ID_BYTES)
     return base64.urlsafe_b64encode(stretched + reader).decode()
 
 
+def uses_stored_token(webhook: Webhook) -> bool:
+    """Return whether the stored token is valid. After a recovery, the creator's is derived too."""
+    return webhook.user_id not in webhook.recovered_ids
+
+
 def is_creator_token(webhook: Webhook, token: str) -> bool:
-    """Return whether a token is the stored one."""
-    return hmac.compare_digest(webhook.token_hash, hash_webhook_token(token))
+    """Return whether a token is the stored one, and that is valid."""
+    is_stored = hmac.compare_digest(webhook.token_hash, hash_webhook_token(token))
+    return is_stored and uses_stored_token(webhook)
 
 
 def find_token_reader(key: bytes, webhook: Webhook, token: str) -> int | None:

@@ -92,6 +92,7 @@ CHOICES = (
     Choice("authorized applications", "access_tokens", _GRANT),
     Choice("application secrets", "applications", "bot_id IN people", "update", "secret_hash"),
     Choice("webhook URLs", "webhooks", "true", "update", "token_hash sealed_token", sealed=True),
+    Choice("webhook URLs", "webhooks", "true", "update", "recovered_ids", optional=True),
     Choice(
         "application settings",
         "applications",

@@ -385,6 +385,7 @@ webhook = Webhook(
     role_id=972,
     tag_id=973,
     outlives_creator=True,
+    recovered_ids=(BOB, BOB),
 )
 feed = Feed(
     id=971,

@@ -319,6 +319,7 @@ INTERNAL = {
     "end_all_access",
     "remove_grant",
     "revoke_bot_access",
+    "replace_reader_tokens",
     "revoke_application_url",
     "revoke_hidden_access",
     "revoke_planted_invite",

@@ -8,12 +8,14 @@ from hearth.actions.users.auth.mfa_codes import take_code
 from hearth.actions.users.auth.one_time_links import create_one_time_link
 from hearth.actions.users.auth.tokens import require_enabled
 from hearth.actions.users.email_queue import send_due_emails
+from hearth.actions.webhooks.webhooks import create_webhook
 from hearth.core.errors import ApiError
 from hearth.core.operations import SYSTEM
 from hearth.core.serialization import timestamp
 from hearth.core.users.auth.access import Access
 from hearth.core.users.auth.models import MfaCodeSubmission
 from hearth.core.users.models import Credential
+from hearth.core.webhooks.models import WebhookCreate
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.oauth import authenticate_bearer
 from tests.support.actions.accounts import (
@@ -180,6 +182,12 @@ class Planted:
         hook = await self.call(token, "create_webhook", {"name": "Hook"}, **channel)
         hook = {"webhook_id": int(hook["id"]), "webhook_token": hook["token"]}
         probes[Access.WEBHOOK] = lambda: app.call("execute_webhook", 0, {"content": "hi"}, **hook)
+        others = await dispatch(
+            app.entry, create_webhook, SYSTEM, channel, WebhookCreate(name="CI")
+        )
+        url = {"webhook_id": int(others.id)}
+        url["webhook_token"] = (await self.call(token, "get_webhook", **url))["token"]
+        probes[Access.WEBHOOK_URL] = lambda: app.call("get_webhook_by_token", 0, **url)
 
         query = authorize_params("identify", response_type="code")
         answer = await app.call("answer_oauth2_request", self.id, {"authorize": True}, query=query)

@@ -45,6 +45,7 @@ ENDED_TYPES: dict[Access, ItemType] = {
     **ITEM_TYPES,
     Access.USERNAME: "username",
     Access.WEBHOOK: "webhook",
+    Access.WEBHOOK_URL: "webhook_url",
     Access.INVITE: "invite",
     Access.INSTALLED_BOT: "integration",
 }
@@ -251,6 +252,8 @@ async def _load(runtime: Runtime, user_id: int, access: Access) -> list[Grant]:
             return await _load_installs(runtime, user_id)
         case Access.USERNAME:
             return await _load_rename(runtime, user_id)
+        case Access.WEBHOOK_URL:
+            return await _load_viewed_urls(runtime, user_id)
         case Access.WEBHOOK | Access.INVITE:
             return await _load_guild_access(runtime, user_id, access)
         case _:
@@ -414,6 +417,25 @@ async def _load_installs(runtime: Runtime, user_id: int) -> list[Grant]:
         for id, event in (await _load_bot_additions(runtime, user_id)).items()
         for row in await runtime.metadata.list_integrations(id)
         if row.user_id == user_id
+    ]
+
+
+async def _load_viewed_urls(runtime: Runtime, user_id: int) -> list[Grant]:
+    """Return the guilds whose webhook URLs were recently viewed, and the new logins that did."""
+    wall_ms = runtime.wall_ms()
+    after = first_id(wall_ms - RECENT_MS)
+    events = await runtime.metadata.security_changes(user_id, ["webhook_urls_viewed"], after)
+    by_new_login = [row for row in events if is_recent(created_ms(row.session_id or 0), wall_ms)]
+    return [
+        Grant(
+            access=Access.WEBHOOK_URL,
+            step=Step("replace_reader_tokens", {"guild_id": id, "reader_id": user_id}),
+            id=id,
+            name=last.detail or "?",
+            added_at_ms=created_ms(last.id),
+            session_ids={row.session_id for row in by_new_login if row.target_id == id},
+        )
+        for id, last in {event.target_id or 0: event for event in events}.items()
     ]
 
 

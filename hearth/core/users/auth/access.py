@@ -49,6 +49,7 @@ class Access(Enum):
     INTERACTIONS_URL = "Interactions endpoints"
     APPLICATION_URL = "Redirect and install URLs"
     WEBHOOK = "Webhooks"
+    WEBHOOK_URL = "The user's webhook URLs in a community, once viewed"
     INVITE = "Invites"
     INSTALLED_BOT = "Bots that the user added to communities"
     SIGNED_URL = "File URLs and unsubscribe links"
@@ -153,6 +154,7 @@ _ROWS = {
     Access.INTERACTIONS_URL:    ". . . . . R R R . P X",
     Access.APPLICATION_URL:     ". . . . . R R R . . X",
     Access.WEBHOOK:             ". . . . . L L L . P X",
+    Access.WEBHOOK_URL:         ". . . . . L L R . P X",
     Access.INVITE:              ". . . . . L L L . P E",
     Access.INSTALLED_BOT:       ". . . . . L L L . . .",
     Access.SIGNED_URL:          ". . . . . . . . . . .",

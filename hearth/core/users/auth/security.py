@@ -45,6 +45,7 @@ SecurityEventType = Literal[
     "guild_transferred",
     "guild_deleted",
     "operator_action",
+    "webhook_urls_viewed",
 ]
 
 ItemType = Literal[
@@ -66,6 +67,7 @@ ItemType = Literal[
     "operator",
     "username",
     "application_url",
+    "webhook_url",
 ]
 
 ItemId = Annotated[str, Meta(max_length=64)]

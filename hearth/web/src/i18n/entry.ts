@@ -52,7 +52,7 @@ export const entry = texts("entry", {
   },
   reset: {
     title: "Choose a new password",
-    intro: "You'll be logged in here, and logged out on all other devices.",
+    intro: "You'll be logged in here, and logged out on all other devices. To keep intruders out, this also undoes a new username, passkey or bot token, and similar changes of the last 30 days. You'll get a list.",
     ssoOnly: "This link logs you in once, and logs out your other devices. The password only confirms changes, because this server requires single sign-on.",
     restoresEmail: "This undoes the change to your account, removes its passkeys, and ends all other access. You'll be logged in here.",
     action: "Save password",

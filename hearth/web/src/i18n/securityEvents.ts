@@ -36,6 +36,7 @@ export const securityEvents = texts("securityEvents", {
     app_secret_reset: "Client secret reset",
     app_changed: "Application changed",
     app_url_added: "URL added to an application",
+    webhook_urls_viewed: "Webhook URLs viewed",
     operator_action: "Changed by an operator",
   },
   logins: {

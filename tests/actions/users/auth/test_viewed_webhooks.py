@@ -1,0 +1,107 @@
+"""A recovery replaces the webhook URLs that an intruder may have copied, and no others."""
+
+import pytest
+from msgspec.structs import replace
+
+from hearth.actions.users.auth.one_time_links import create_one_time_link
+from hearth.core.ids import MAX_ID
+from hearth.core.permissions import DEFAULT_PERMISSIONS, P
+from hearth.core.users.auth.access import RECENT_DAYS
+from tests.support.actions.accounts import PASSWORD, call_with_token, log_in, register
+from tests.support.actions.app import ANN, GUILD, TEXT
+from tests.support.actions.intruder import DAY_S, NEW_PASSWORD, PROOF, succeeds
+from tests.support.actions.oauth import APP, add_bot, create_application
+from tests.support.actions.sanctions import set_everyone_permissions
+from tests.support.actions.sso import user_id
+
+
+async def list_hooks(app, token):
+    return await call_with_token(app, token, "get_guild_webhooks", guild_id=GUILD)
+
+
+async def working(app, hooks):
+    paths = [{"webhook_id": int(hook["id"]), "webhook_token": hook["token"]} for hook in hooks]
+    return [await succeeds(call_with_token(app, None, "get_webhook_by_token", **p)) for p in paths]
+
+
+async def secure(app, token):
+    body = PROOF | {"new_password": NEW_PASSWORD}
+    return await call_with_token(app, token, "secure_my_account", body)
+
+
+async def reset(app):
+    link = await create_one_time_link(app.leader, "reset", await user_id(app))
+    body = {"token": link.partition("=")[2], "password": NEW_PASSWORD}
+    return await call_with_token(app, None, "reset_password", body)
+
+
+@pytest.fixture
+async def manager(app):
+    """Return dan's token, and his month-old URLs for his own webhook and for ann's."""
+    token = await register(app, "dan")
+    await app.join(await user_id(app))
+    await set_everyone_permissions(app, DEFAULT_PERMISSIONS | P.MANAGE_WEBHOOKS)
+    await call_with_token(app, token, "create_webhook", {"name": "Own"}, channel_id=TEXT)
+    await app.call("create_webhook", ANN, {"name": "CI"}, channel_id=TEXT)
+    hooks = await list_hooks(app, token)
+    token = (await log_in(app, "dan", PASSWORD))["token"]
+    app.clock.seconds += (RECENT_DAYS + 1) * DAY_S
+    return token, hooks
+
+
+async def test_securing_replaces_only_the_users_own_urls(app, manager):
+    token, copied = manager
+    anns = await app.call("get_guild_webhooks", ANN, guild_id=GUILD)
+    await list_hooks(app, token)
+    result = await secure(app, token)
+    assert [(item["type"], item["name"]) for item in result["ended"]] == [("webhook_url", "Den")]
+    fresh = await list_hooks(app, result["token"])
+    assert await working(app, [*copied, *anns, *fresh]) == [False] * 2 + [True] * 4
+
+
+async def test_urls_that_nobody_has_viewed_stay(app, manager):
+    token, hooks = manager
+    await call_with_token(app, token, "create_webhook", {"name": "New"}, channel_id=TEXT)
+    assert (await secure(app, token))["ended"] == []
+    assert await working(app, hooks) == [True, True]
+
+
+@pytest.mark.parametrize("is_new_login", [False, True])
+async def test_a_reset_replaces_them_only_after_a_new_login_has_looked(app, manager, is_new_login):
+    token, hooks = manager
+    newer = (await log_in(app, "dan", PASSWORD))["token"]
+    await list_hooks(app, newer if is_new_login else token)
+    await reset(app)
+    assert await working(app, hooks) == [not is_new_login] * 2
+
+
+async def test_a_second_recovery_replaces_them_again(app, manager):
+    token, _ = manager
+    await list_hooks(app, token)
+    await secure(app, token)
+    copied = await list_hooks(app, (await log_in(app, "dan", NEW_PASSWORD))["token"])
+    await reset(app)
+    assert await working(app, copied) == [False, False]
+
+
+async def test_an_applications_url_stays(app, manager):
+    token, _ = manager
+    await create_application(app)
+    await add_bot(app, ANN, P.MANAGE_WEBHOOKS)
+    hook = await app.call("create_webhook", APP, {"name": "Bot"}, channel_id=TEXT)
+    aggregate = await app.leader.load_aggregate(GUILD)
+    # Dan has authorized it, as with the scope `webhook.incoming`.
+    granted = replace(aggregate.snapshot.webhooks[int(hook["id"])], user_id=await user_id(app))
+    async with aggregate.call_state.lock:
+        await app.leader.commit(aggregate, save=[granted])
+    await list_hooks(app, token)
+    await secure(app, token)
+    assert await working(app, [hook]) == [True]
+
+
+async def test_views_make_one_entry_a_day(app, manager):
+    token, _ = manager
+    for _ in range(2):
+        await list_hooks(app, token)
+    history = await app.leader.metadata.security_events(await user_id(app), MAX_ID, limit=2)
+    assert [event.type for event in history] == ["webhook_urls_viewed", "login"]
