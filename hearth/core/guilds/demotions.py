@@ -4,7 +4,9 @@ from collections.abc import Iterable, Sequence
 
 from msgspec.structs import replace
 
-from hearth.core.guilds.member_table import peek_member
+from hearth.core.guilds.invite_access import can_see_invite
+from hearth.core.guilds.invites import Invite
+from hearth.core.guilds.member_table import peek_member, scan_traits
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Guild, Snapshot
 from hearth.core.guilds.roles import Role
@@ -52,6 +54,39 @@ def find_demoted(
         if _management_permissions(before, member) & ~kept:
             demoted.add(user_id)
     return demoted
+
+
+def without_exposed_roles(
+    before: Snapshot, after: Snapshot, changed: dict[int, Member | None], invites: Iterable[Invite]
+) -> list[Invite]:
+    """Return the invites whose code a demoted member could see, without their management roles.
+
+    The code would otherwise give those back, also to a second account. An invite's own creator is
+    checked at each use.
+    """
+    managing = {
+        id for id, role in before.roles.items() if role.permissions & MANAGEMENT_PERMISSIONS
+    }
+    exposed = [invite for invite in invites if not managing.isdisjoint(invite.open_role_ids)]
+    user_ids = set(changed)
+    if exposed and weakens_roles(before, after):
+        user_ids.add(before.required_guild.owner_id)
+        traits = scan_traits(before.members)
+        user_ids |= {id for id, each in traits if not managing.isdisjoint(each.roles)}
+    demoted = find_demoted(before, after, changed, user_ids)
+
+    def loses_sight(user_id: int, invite: Invite) -> bool:
+        member = before.members[user_id]
+        if not can_see_invite(before, member, invite):
+            return False
+        kept = changed.get(user_id, member)
+        return kept is None or not can_see_invite(after, kept, invite)
+
+    return [
+        replace(invite, role_ids=tuple(id for id in invite.role_ids if id not in managing))
+        for invite in exposed
+        if any(loses_sight(user_id, invite) for user_id in demoted - {invite.inviter_id})
+    ]
 
 
 def _management_permissions(snapshot: Snapshot, member: Member | None) -> int:

@@ -13,8 +13,14 @@ from hearth.core.events.base import Event
 from hearth.core.guilds.audit_log import AuditAction, AuditEntry
 from hearth.core.guilds.bans import Ban
 from hearth.core.guilds.channels import Channel
-from hearth.core.guilds.demotions import find_demoted, preview_roles, weakens_roles
+from hearth.core.guilds.demotions import (
+    find_demoted,
+    preview_roles,
+    weakens_roles,
+    without_exposed_roles,
+)
 from hearth.core.guilds.events import ChannelUpdate, GuildMemberUpdate, GuildUpdate
+from hearth.core.guilds.invites import Invite
 from hearth.core.guilds.member_overwrites import without_access
 from hearth.core.guilds.members import Departure, Hold, Member
 from hearth.core.guilds.models import Guild, Snapshot
@@ -54,7 +60,8 @@ async def offboard(
     leaving = {entity.user_id: entity for entity in delete if isinstance(entity, Member)}
     banned = {entity.user_id for entity in save if isinstance(entity, Ban)}
     removed = banned | leaving.keys()
-    demoted = await _find_demoted(runtime, before, save, delete)
+    demoted, invites = await _plan_demotions(runtime, before, save, delete)
+    result.store_only += invites
     if not removed and not demoted:
         return result
     guild_id = before.required_guild.id
@@ -115,20 +122,29 @@ async def offboard(
     return result
 
 
-async def _find_demoted(
+async def _plan_demotions(
     runtime: Runtime, before: Snapshot, save: Sequence[Entity], delete: Sequence[Entity]
-) -> set[int]:
-    """Return the users whom a commit demotes. Of a role's members, only those that matter."""
+) -> tuple[set[int], list[Invite]]:
+    """Return the users whom a commit demotes, and the invites that lose roles because of it.
+
+    Of a role's members, only those who have created something are returned.
+    """
     is_relevant = any(isinstance(entity, Member | Role | Guild) for entity in (*save, *delete))
     if not is_relevant or before.guild is None:
-        return set()
+        return set(), []
     changed: dict[int, Member | None] = {m.user_id: m for m in save if isinstance(m, Member)}
     changed |= {m.user_id: None for m in delete if isinstance(m, Member)}
     after = preview_roles(before, save, delete)
+    is_weakening = weakens_roles(before, after)
     user_ids = set(changed)
-    if weakens_roles(before, after):
-        user_ids |= await runtime.metadata.list_creator_ids(before.required_guild.id)
-    return find_demoted(before, after, changed, user_ids)
+    if is_weakening:
+        user_ids |= await runtime.metadata.list_creator_ids(before.guild.id)
+    demoted = find_demoted(before, after, changed, user_ids)
+    if not demoted and not is_weakening:
+        return demoted, []
+    invites = await runtime.metadata.guild_invites(before.guild.id)
+    kept = [invite for invite in invites if invite not in delete]
+    return demoted, without_exposed_roles(before, after, changed, kept)
 
 
 async def pardon(

@@ -296,3 +296,48 @@ async def test_a_bots_invite_ends_with_its_sponsors_access(
     assert not await succeeds(app, "invite_resolve", NO_TOKEN, code=invite["code"])
     await call_in_guild(app, "add_guild_member_role", user_id=BOB, role_id=MODS)
     assert await succeeds(app, "invite_resolve", NO_TOKEN, code=invite["code"])
+
+
+async def invite_roles(app: AppHarness, code: str) -> set[int]:
+    invite = await app.leader.metadata.invite(code)
+    assert invite is not None
+    return {*invite.role_ids}
+
+
+async def create_role_invite(app: AppHarness, who: int) -> tuple[str, int, int]:
+    """Return the code of an invite, and its two roles. The first has a management permission."""
+    role_ids = [
+        int((await call_in_guild(app, "create_guild_role", ANN, {"permissions": bits}))["id"])
+        for bits in (P.BAN_MEMBERS, P.STREAM)
+    ]
+    invite = await app.call("create_channel_invite", who, {"role_ids": role_ids}, channel_id=TEXT)
+    return invite["code"], role_ids[0], role_ids[1]
+
+
+@each_loss
+async def test_a_code_that_a_demoted_member_saw_gives_no_management_role(
+    app: AppHarness, admin_role: int, loss: str
+) -> None:
+    code, _, plain = await create_role_invite(app, ANN)
+    assert len(await call_in_guild(app, "list_guild_invites", BOB)) == 1
+    await LOSSES[loss](app, admin_role)
+    assert await invite_roles(app, code) == {plain}
+
+
+@pytest.mark.usefixtures("admin_role")
+async def test_a_former_owner_keeps_no_code_that_gives_a_management_role(app: AppHarness) -> None:
+    code, _, plain = await create_role_invite(app, BOB)
+    await operate(app, "transfer_guild", {"guild": str(GUILD), "user": "cat"})
+    assert await invite_roles(app, code) == {plain}
+
+
+@pytest.mark.parametrize("inviter", [ANN, BOB])
+async def test_an_invite_keeps_its_roles_if_no_other_reader_is_demoted(
+    app: AppHarness, admin_role: int, inviter: int
+) -> None:
+    code, managing, plain = await create_role_invite(app, inviter)
+    if inviter == BOB:
+        await LOSSES["role taken"](app, admin_role)
+    for name in ("add_guild_member_role", "delete_guild_member_role"):
+        await call_in_guild(app, name, user_id=CAT, role_id=managing)
+    assert await invite_roles(app, code) == {managing, plain}
