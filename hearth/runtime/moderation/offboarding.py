@@ -28,6 +28,7 @@ from hearth.core.guilds.roles import Role
 from hearth.core.oauth.events import GuildIntegrationsUpdate
 from hearth.core.oauth.integrations import BOT_SCOPE, COMMANDS_SCOPE, Integration
 from hearth.core.users.models import Application
+from hearth.core.webhooks.models import Webhook
 from hearth.runtime.moderation.retention import cancel_waiting_rules
 from hearth.runtime.runtime import Runtime
 
@@ -95,6 +96,15 @@ async def offboard(
             )
         row = replace(row, expelled=row.expelled or user_id in expelled)
         result.store_only.append(replace(row, demoted=row.demoted or user_id in demoted))
+
+    # An earlier URL would otherwise resume once its creator has deleted their account.
+    webhooks = before.webhooks | {row.id: row for row in save if isinstance(row, Webhook)}
+    deleted_ids = {row.id for row in delete if isinstance(row, Webhook)}
+    result.save += [
+        replace(webhook, outlives_creator=False)
+        for webhook in webhooks.values()
+        if webhook.outlives_creator and webhook.user_id in demoted and webhook.id not in deleted_ids
+    ]
 
     sponsors = {
         added.bot_id: replace(added, is_cap_deferred=False)

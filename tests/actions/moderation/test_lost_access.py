@@ -12,7 +12,7 @@ from hearth.core.guilds.members import Member
 from hearth.core.operations import ANONYMOUS
 from hearth.core.permissions import DEFAULT_PERMISSIONS, P
 from hearth.core.webhooks.tokens import derive_reader_token
-from tests.support.actions.accounts import operate
+from tests.support.actions.accounts import operate, register
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
 from tests.support.actions.oauth import (
     APP,
@@ -24,6 +24,7 @@ from tests.support.actions.oauth import (
 )
 from tests.support.actions.onboarding import call_in_guild
 from tests.support.actions.sanctions import sanction, set_everyone_permissions
+from tests.support.actions.sso import user_id
 from tests.support.actions.undo import list_undoable, undo
 
 Loss = Callable[[AppHarness, int], Awaitable[object]]
@@ -199,6 +200,21 @@ async def test_a_url_ends_with_access_to_its_channel(app: AppHarness, creator: i
 
 
 @pytest.mark.usefixtures("admin_role")
+@pytest.mark.parametrize("is_banned", [False, True])
+async def test_an_earlier_url_ends_with_its_creators_account(
+    app: AppHarness, is_banned: bool
+) -> None:
+    bobs = await create_hook(app, BOB)
+    stored = (await app.snapshot()).webhooks[int(bobs["id"])]
+    await store(app, save=[replace(stored, outlives_creator=True)])
+    anns = await read_hook(app, ANN)
+    if is_banned:
+        await sanction(app, "ban")
+    await operate(app, "delete_user", {"user": "bob"})
+    assert (await posts(app, anns), await posts(app, bobs)) == (True, False)
+
+
+@pytest.mark.usefixtures("admin_role")
 @pytest.mark.parametrize("action", ["suspend_user", "delete_user"])
 @pytest.mark.parametrize("creator", [ANN, BOB])
 async def test_a_url_ends_with_its_account(app: AppHarness, creator: int, action: str) -> None:
@@ -338,6 +354,10 @@ async def test_an_invite_keeps_its_roles_if_no_other_reader_is_demoted(
     code, managing, plain = await create_role_invite(app, inviter)
     if inviter == BOB:
         await LOSSES["role taken"](app, admin_role)
-    for name in ("add_guild_member_role", "delete_guild_member_role"):
-        await call_in_guild(app, name, user_id=CAT, role_id=managing)
+    await register(app, "dan")
+    dan = await user_id(app)
+    await app.join(dan)
+    for member_id in (CAT, dan):  # Cat can still give the roles afterward, and dan never could.
+        for name in ("add_guild_member_role", "delete_guild_member_role"):
+            await call_in_guild(app, name, user_id=member_id, role_id=managing)
     assert await invite_roles(app, code) == {managing, plain}
