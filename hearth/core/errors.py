@@ -367,6 +367,12 @@ OWNS_GUILDS = ErrorSpec(
     "You must transfer ownership of any owned guilds before deleting your account",
     "Transfer or delete your guilds first.",
 )
+ACCOUNT_RECOVERABLE = ErrorSpec(
+    0,
+    403,
+    "An email address can still take this account back, so it can't be deleted for up to a week",
+    "Disable the account until that link has expired, or ask an operator to delete it.",
+)
 TRANSFER_REVERSIBLE = ErrorSpec(
     0,
     403,

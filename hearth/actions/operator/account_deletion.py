@@ -18,13 +18,22 @@ from hearth.actions.operator.provisioning import (
     protect_last_operator,
 )
 from hearth.actions.operator.purge import adopt_legacy_purges, find_started_purges, purge_users
+from hearth.actions.users.auth.grants import load_grants
 from hearth.actions.users.auth.login import reauthenticate
 from hearth.actions.users.auth.revocation import Revocation, plan_revocation
+from hearth.actions.users.auth.tickets import require_active_session
 from hearth.actions.webhooks.webhooks import revoke_webhook
 from hearth.core.commits import Commit, Entity
-from hearth.core.errors import ACCOUNT_DISABLED, INVALID_ACCOUNT_TYPE, OWNS_GUILDS, ApiError
+from hearth.core.errors import (
+    ACCOUNT_DISABLED,
+    ACCOUNT_RECOVERABLE,
+    INVALID_ACCOUNT_TYPE,
+    OWNS_GUILDS,
+    ApiError,
+)
 from hearth.core.events.base import Event
 from hearth.core.guilds.invites import Invite
+from hearth.core.ids import created_ms
 from hearth.core.imports.claims.models import ANONYMIZED, ERASED
 from hearth.core.messages.dms.events import DmChannelUpdate
 from hearth.core.messages.erasure.models import Erasure
@@ -79,9 +88,14 @@ async def delete_my_account(scope: HumanScope, body: PasswordForm) -> None:
     """Delete the caller's account and bots. Their messages remain, anonymized.
 
     The caller must first transfer or delete any guilds that they own. The server's last active
-    operator must first appoint another operator.
+    operator must first appoint another operator. While an email address can take the account back,
+    only a session that is older than that address can delete it.
     """
     await reauthenticate(scope, body.password)
+    held_since_ms = created_ms((await require_active_session(scope)).session)
+    links = await load_grants(scope.runtime, scope.caller.user_id, [Access.FORMER_EMAIL])
+    if not all(link.yields_to(held_since_ms) for link in links):
+        raise ApiError(ACCOUNT_RECOVERABLE)
     await _delete_account(scope, keep_one=True, by_operator=False)
 
 

@@ -298,7 +298,8 @@ async def _remove(scope: Scope, user_id: int, type: ItemType, id: str) -> bool:
 async def remove_grant(scope: SystemUserScope, body: GrantRemoval) -> None:
     """Remove a way into an account, under its user's lock."""
     runtime, user_id = scope.runtime, scope.aggregate.id
-    if body.login and await runtime.metadata.token(body.login) is None:
+    token = await runtime.metadata.token(body.login) if body.login else None
+    if body.login and token is None:
         raise ApiError(UNAUTHORIZED)
     kinds = [access for access, type in ITEM_TYPES.items() if type == body.type]
     grants = [grant for grant in await load_grants(runtime, user_id, kinds) if grant.id == body.id]
@@ -314,7 +315,11 @@ async def remove_grant(scope: SystemUserScope, body: GrantRemoval) -> None:
         plan.record(await build_security_event(scope, event_type, name))
     if address := plan.find(Access.EMAIL):
         # The owner's address must be able to undo this, as it can undo a change in the settings.
-        take_back = bool(body.login) and not address.is_suspect(user_id, runtime.wall_ms())
+        wall_ms = runtime.wall_ms()
+        take_back = token is not None and (
+            not address.is_suspect(user_id, wall_ms)
+            or address.is_known_to_be_owners(user_id, token.session, wall_ms)
+        )
         plan.store += await prepare_removal_notice(scope, address.added_by, take_back=take_back)
     await announce_account_change(plan)
     await plan.commit()

@@ -135,6 +135,17 @@ class Grant(Struct, kw_only=True):
         is_from_newer_session = (self.added_by or 0) > session_id
         return wall_ms - self.added_at_ms > SETTLE_MS and not is_from_newer_session
 
+    def is_known_to_be_owners(self, user_id: int, session_id: int, wall_ms: int) -> bool:
+        """Return whether an established session added an address well before this one began.
+
+        A later login that removes it may have nothing but the password, so it can be taken back.
+        """
+        if self.added_by is None or created_ms(session_id) < self.added_at_ms:
+            return False
+        is_new_login = is_recent(created_ms(self.added_by), self.added_at_ms)
+        is_established = self.added_by == user_id or not is_new_login
+        return is_established and wall_ms - self.added_at_ms > SETTLE_MS
+
     def to_item(self, wall_ms: int, *, removable: bool) -> ReviewItem:
         """Return it as its user sees it."""
         return ReviewItem(

@@ -11,10 +11,11 @@ from hearth.actions.users.auth.recovery import commit_recovery, renew_backup_cod
 from hearth.actions.users.auth.recovery_keys import generate_recovery_key
 from hearth.actions.users.auth.revocation import plan_revocation
 from hearth.actions.users.auth.tokens import require_local_logins
+from hearth.actions.users.email_addresses import prepare_removal_notice
 from hearth.core.errors import invalid_form
 from hearth.core.ids import created_ms
 from hearth.core.operations import operation
-from hearth.core.users.auth.access import Trigger, is_from_signup
+from hearth.core.users.auth.access import Access, Trigger, is_from_signup
 from hearth.core.users.auth.security import SecureAccountForm, SecuredAccountObject
 from hearth.runtime.scopes import HumanScope
 
@@ -57,6 +58,9 @@ async def secure_my_account(scope: HumanScope, body: SecureAccountForm) -> Secur
     elif keeps_passkey:
         result.recovery_key, key = generate_recovery_key(runtime, user_id)
         plan.store.append(key)
+    address = plan.find(Access.EMAIL)
+    if address and address.is_known_to_be_owners(user_id, token.session, runtime.wall_ms()):
+        plan.store += await prepare_removal_notice(scope, address.added_by, take_back=True)
     result.backup_codes = await renew_backup_codes(plan)
     plan.record(await build_security_event(scope, "secured"))
     await commit_recovery(plan, sets_password=credential is not None)

@@ -10,7 +10,14 @@ from hearth.actions.bots import applications
 from hearth.actions.users.auth.history import prune_security_history
 from hearth.actions.users.auth.tokens import session_id_hash
 from hearth.actions.users.email_queue import send_due_emails
-from hearth.core.errors import INVALID_LINK, INVALID_MFA_CODE, SSO_REQUIRED, UNAUTHORIZED, ApiError
+from hearth.core.errors import (
+    ACCOUNT_RECOVERABLE,
+    INVALID_LINK,
+    INVALID_MFA_CODE,
+    SSO_REQUIRED,
+    UNAUTHORIZED,
+    ApiError,
+)
 from hearth.core.operations import OPERATIONS
 from hearth.core.users.auth.access import RECENT_DAYS
 from hearth.core.users.auth.security import TAKE_BACK_DAYS, SecureAccountForm
@@ -534,3 +541,58 @@ async def test_a_replaced_address_expires_and_is_erased(app, box):
     await expect_error(app, INVALID_LINK, None, "reset_password", body)
     await prune_security_history(app.coordinator)
     assert await app.leader.metadata.former_addresses(await user_id(app)) == []
+
+
+@pytest.mark.parametrize("how", ["secure", "review"])
+@pytest.mark.parametrize(
+    ("adder", "wait_s", "is_later_login", "expected"),
+    [
+        ("first session", SETTLED_S, True, True),
+        ("old login", SETTLED_S, True, True),
+        ("new login", SETTLED_S, True, False),
+        ("old login", DAY_S, True, False),
+        ("old login", SETTLED_S, False, False),
+    ],
+)
+async def test_a_password_alone_does_not_cut_off_the_owners_recent_address(
+    app, box, how, adder, wait_s, is_later_login, expected
+):
+    token = await register(app, "dan")
+    if adder == "old login":
+        token = await second_session(app)
+    app.clock.seconds += 2 * DAY_S if adder == "first session" else MONTH_S
+    if adder == "new login":
+        token = await second_session(app)
+    app.clock.seconds += 1
+    await confirm_address(app, box, token, ADDRESS)
+    app.clock.seconds += wait_s
+    if is_later_login:
+        token = await second_session(app)
+    if how == "secure":
+        await call_with_token(app, token, "secure_my_account", SECURE)
+    else:
+        await remove(app, token, (await review(app, token))[0])
+    assert bool(await app.leader.metadata.former_addresses(await user_id(app))) == expected
+    if expected:
+        code = await take_back_code(app, box)
+        taken = await reset(app, code, password=PASSWORD)
+        assert await address_of(app, taken["token"]) == ADDRESS
+
+
+async def test_a_later_login_cannot_delete_an_account_that_can_be_taken_back(app, box):
+    await register_confirmed(app, box)
+    intruder = await second_session(app)
+    await confirm_address(app, box, intruder, EVIL)
+    app.take_events()
+    await expect_error(app, ACCOUNT_RECOVERABLE, intruder, "delete_my_account", PROOF)
+    app.clock.seconds += TAKE_BACK_DAYS * DAY_S
+    await call_with_token(app, intruder, "delete_my_account", PROOF)
+
+
+async def test_a_session_that_is_older_than_the_address_can_delete_the_account(app, box):
+    token = await register(app, "dan")
+    for address in (ADDRESS, "new@mail.test"):
+        app.clock.seconds += 1
+        await confirm_address(app, box, token, address)
+    assert await app.leader.metadata.former_addresses(await user_id(app))
+    await call_with_token(app, token, "delete_my_account", PROOF)
