@@ -22,6 +22,8 @@ from tests.support.actions.reports import SPAM, queue, say
         ("call 555 0142 today", "call me today", "call [Edited] today"),
         ("one\ntwo three", "zero one and two  three four", "one\ntwo three"),
         ("a b c d e", "a x c y e", "a [Edited] e"),
+        ("teh cat sat on a mta.", "the cat sat on a mat.", "[Edited] cat sat on a [Edited]"),
+        ("x 1 2 3 4 y 1 2 3 z", "a 1 2 3 4 b 1 2 3 c", "[Edited] 1 2 3 4 [Edited]"),
         ("no no no", "no no", "no no [Edited]"),
         ("secret", "", "[Edited]"),
         ("", "new", ""),

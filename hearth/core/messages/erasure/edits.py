@@ -5,7 +5,7 @@ Nothing that the edit added gets in, because the copy can have readers that the 
 
 import re
 from collections.abc import Sequence
-from itertools import takewhile
+from itertools import groupby, takewhile
 from typing import Any
 
 import msgspec
@@ -17,9 +17,12 @@ from hearth.core.messages.models import Message, MessageFlag
 
 _WORD = re.compile(r"\S+")
 
+MIN_RUN_WORDS = 4
+"""Fewer words in a row could match by chance, and so reveal parts of a removed sentence."""
+
 
 def trim_text(copied: str, current: str) -> str:
-    """Replace the passage from the first to the last word that an edit has changed.
+    """Replace each passage that an edit has changed.
 
     A text that only gained words stays whole. A full diff would take quadratic time.
     """
@@ -31,7 +34,23 @@ def trim_text(copied: str, current: str) -> str:
         return copied
     head = _count_equal(old, new)
     tail = _count_equal(old[head:][::-1], new[head:][::-1])
-    return copied[: spans[head].start()] + EDITED_TEXT + copied[spans[-tail - 1].end() :]
+    kept = {*range(head), *range(len(old) - tail, len(old))}
+    shared = {*_list_runs(new[head : len(new) - tail])}
+    for start, run in enumerate(_list_runs(old[head : len(old) - tail]), head):
+        if run in shared:
+            kept.update(range(start, start + MIN_RUN_WORDS))
+    parts: list[str] = []
+    position = 0
+    for is_kept, group in groupby(range(len(old)), kept.__contains__):
+        if not is_kept:
+            indexes = [*group]
+            parts += [copied[position : spans[indexes[0]].start()], EDITED_TEXT]
+            position = spans[indexes[-1]].end()
+    return "".join(parts) + copied[position:]
+
+
+def _list_runs(words: Sequence[str]) -> list[tuple[str, ...]]:
+    return [tuple(words[i : i + MIN_RUN_WORDS]) for i in range(len(words) - MIN_RUN_WORDS + 1)]
 
 
 def _count_equal(old: Sequence[str], new: Sequence[str]) -> int:
