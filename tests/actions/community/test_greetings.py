@@ -284,6 +284,9 @@ async def test_a_dm_leaks_no_access_in_either_direction(app: AppHarness) -> None
     [message], [answered] = await received(app, DAN), await received(app, EVE)
     at, hi = {"channel_id": int(message["channel_id"])}, {"content": "Hi"}
     await app.call("create_message", EVE, hi, channel_id=int(answered["channel_id"]))
+    for who, other in ((DAN, ANN), (ANN, DAN)):
+        await app.call("create_dm", who, {"recipient_id": other})
+    assert await app.leader.metadata.presence_watchers(ANN) == [EVE]
     for user_id in (DAN, EVE):
         await call_in_guild(app, "ban_user_from_guild", ANN, {}, user_id=user_id)
     for who, other in ((DAN, ANN), (ANN, DAN)):
@@ -295,7 +298,7 @@ async def test_a_dm_leaks_no_access_in_either_direction(app: AppHarness) -> None
         await app.expect_error(CANNOT_MESSAGE_USER, "update_message", who, hi, **on)
         on["emoji_name"] = "👍"
         await app.expect_error(CANNOT_MESSAGE_USER, "add_my_message_reaction", who, **on)
-    assert await app.leader.metadata.presence_watchers(ANN) == [EVE]
+    assert await app.leader.metadata.presence_watchers(ANN) == []
     at = {"channel_id": int(answered["channel_id"])}
     await app.expect_error(CANNOT_MESSAGE_USER, "create_message", ANN, hi, **at)
 

@@ -258,7 +258,7 @@ async def test_a_presence_is_listed_while_a_dm_is_open_on_both_sides(app: AppHar
 async def test_a_stranger_who_ends_a_dm_goes_offline_once(
     app: AppHarness, monkeypatch: pytest.MonkeyPatch, order: tuple[str, str], shared_guild: str
 ) -> None:
-    is_stranger = shared_guild != "small"
+    is_stranger = shared_guild == "large"  # Without one, the gateway has hidden her already.
     member_count = await app.leader.metadata.member_count(GUILD)
     threshold = member_count - 1 if shared_guild == "large" else member_count
     monkeypatch.setattr(dm_gate, "LARGE_GUILD_THRESHOLD", threshold)

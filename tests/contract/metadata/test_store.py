@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from hearth.core.cluster.partitions import partition_of
 from hearth.core.guilds.channels import Channel, Overwrite
 from hearth.core.guilds.members import Member
+from hearth.core.guilds.models import Guild
 from hearth.core.guilds.roles import Role
 from hearth.core.ids import EPOCH_MS, MAX_ID, first_id
 from hearth.core.messages.dms.models import Recipient, dm_pair_key
@@ -528,6 +529,9 @@ async def test_a_block_hides_presences_in_a_dm_both_ways(
         rows.append(Channel(id=dm, guild_id=None, type=1, name="", pair=dm_pair_key(*pair)))
         rows += [Recipient(channel_id=dm, user_id=id, joined_at_ms=1, open=True) for id in pair]
     await store.commit(rows, [])
+    assert await store.presence_watchers(71) == []
+    members = [Member(guild_id=90, user_id=id, joined_at_ms=1) for id in (71, 72, 73)]
+    await store.commit([Guild(id=90, name="Den", owner_id=71), *members], [])
     assert await store.presence_watchers(71) == [72, 73]
 
     kind = RelationshipType.BLOCKED

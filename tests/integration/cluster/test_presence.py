@@ -119,19 +119,14 @@ async def test_contacts_see_each_other_until_the_moment_of_a_block(workers: Goss
     await show(workers, cat, "idle")
     await befriend(env, BOB, CAT)
     assert (received_statuses(bob, CAT), received_statuses(cat, BOB)) == (["idle"], ["online"])
-    dm = await env.call("create_dm", BOB, {"recipient_id": str(CAT)})
-    await env.call("create_message", BOB, {"content": "hi"}, channel_id=int(dm.id))
-    await env.call("delete_relationship", BOB, user_id=CAT)
-    await show(workers, cat, "dnd")
-    assert received_statuses(bob, CAT) == ["dnd"], "the DM is still open"
-    slow_query = CallBarrier(env, "presence_watchers", skip=1)  # The block itself reads them too.
+    slow_query = CallBarrier(env, "presence_watchers")
     await env.call("create_relationship", CAT, {"type": 2}, user_id=BOB)
     await slow_query.reached.wait()
     cat.say((3, {"status": "online"}))
     await wait_until(lambda: env.runtime.presence.get(CAT).status == "online")
     slow_query.open()
     await show(workers, cat, "idle")
-    assert received_statuses(bob, CAT) == ["offline"]
+    assert received_statuses(bob, CAT) == []
 
 
 async def test_sessions_on_several_workers_merge(workers: GossipWorkers) -> None:

@@ -155,14 +155,20 @@ async def test_only_contacts_and_members_see_a_user(gateway_env: GatewayEnv, mod
     dm = await env.call("create_dm", BOB, {"recipient_id": str(CAT)})
     await env.call("create_message", BOB, {"content": "hi"}, channel_id=int(dm.id))
     await env.call("delete_relationship", BOB, user_id=CAT)
-    assert await statuses_after("dnd") == ["dnd"], "the DM is still open"
-    await env.call("create_relationship", CAT, {"type": 2}, user_id=BOB)
-    assert await statuses_after("idle") == ["offline"]
+    assert await statuses_after("dnd") == [], "an open DM needs a shared guild"
+    assert await statuses_after("idle") == []
     invite = await env.call("create_channel_invite", ANN, channel_id=GUILD_ID + 1)
     await env.call("accept_invite", CAT, code=invite.code)
     assert await statuses_after("dnd") == ["idle", "dnd"]
+    await env.call("delete_channel", BOB, channel_id=int(dm.id))
+    await env.call("create_dm", BOB, {"recipient_id": str(CAT)})  # They are contacts again.
+    await statuses_after("idle")
+    cat.take()
     await env.call("delete_guild_member", ANN, guild_id=GUILD_ID, user_id=CAT)
-    assert await statuses_after("online") == []
+    assert await statuses_after("online") == ["offline"]
+    bob.say((3, {"status": "idle"}))
+    await env.settle()
+    assert received_statuses(cat, BOB) == ["offline"]
 
 
 async def test_ready_has_a_friends_change_during_the_login(gateway_env: GatewayEnv) -> None:

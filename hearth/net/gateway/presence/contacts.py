@@ -5,6 +5,7 @@ from collections.abc import Collection, Container, Iterable
 from itertools import islice, permutations
 
 from hearth.core.commits import Commit
+from hearth.core.guilds.members import Member
 from hearth.core.messages.dms.models import Recipient
 from hearth.core.ports.errors import DatabaseUnavailableError
 from hearth.core.users.events import FriendPresence, RelationshipAdd
@@ -38,6 +39,8 @@ class ContactPresences:
         self._viewers: dict[int, set[int]] = {}
         """The local users who see each contact. Suspended ones are missing."""
         self._stale: set[int] = set()
+        self._parted: set[int] = set()
+        """The stale users who may no longer share a guild with a contact."""
         self._restored: set[int] = set()
         """Users with a session from before a restart, whose contacts aren't loaded yet."""
         self._restored_at = 0.0
@@ -98,6 +101,7 @@ class ContactPresences:
     def forget(self, user_id: int) -> None:
         """Stop watching for a user."""
         self._restored.discard(user_id)
+        self._parted.discard(user_id)
         for contact_id in self._shown.pop(user_id, ()):
             self._suspend(user_id, contact_id)
 
@@ -149,6 +153,25 @@ class ContactPresences:
                     if len(user_ids) <= 2:
                         self._recheck(user_ids, may_end=not (is_saved and row.open))
                         self._skip_current(user_ids)
+                elif isinstance(row, Member) and not is_saved:
+                    self._recheck_parted(row.user_id)
+
+    def _recheck_parted(self, member_id: int) -> None:
+        """Reload the contacts of a former member and their viewers. A DM needs a shared guild."""
+        user_ids = {
+            id for id in (member_id, *self._viewers.get(member_id, ())) if self._shown.get(id)
+        }
+        self._parted |= user_ids
+        for user_id in user_ids:
+            self._reload_later(user_id)
+
+    def _hide_lost(self, user_id: int, contact_ids: Collection[int]) -> None:
+        """Show former contacts offline, or their last status would stay on the screen."""
+        shown = self._shown.get(user_id, _NO_CONTACTS)
+        for contact_id in shown.keys() - contact_ids:
+            if shown[contact_id] is not None:
+                event = FriendPresence(user_id, contact_id, None, is_hidden=True)
+                self._hub.router.send_to_user(event, None, None)
 
     def _skip_current(self, user_ids: set[int]) -> None:
         """Send only later changes to new DM partners, whose clients fetch the current presence."""
@@ -196,4 +219,6 @@ class ContactPresences:
             await self._directory.load([i for contact_ids in found for i in contact_ids])
             for user_id, contact_ids in zip(batch, found, strict=True):
                 if user_id in self._hub.by_user and user_id not in self._stale:
+                    if user_id in self._parted:
+                        self._hide_lost(user_id, contact_ids)
                     self.watch(user_id, contact_ids)

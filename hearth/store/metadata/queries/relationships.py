@@ -10,7 +10,7 @@ from hearth.core.users.settings import (
     UserSetting,
     UserState,
 )
-from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.base import BaseQueries, is_live_sql
 from hearth.store.metadata.queries.read_states import READ_STATES
 from hearth.store.metadata.tables import Stored, Table
 from hearth.store.sql.database import Deferred, SqlConnection
@@ -47,6 +47,10 @@ def request_presence_watchers(
         " JOIN recipients p ON p.channel_id = me.channel_id AND p.user_id <> me.user_id"
         f" WHERE {requested} AND me.open = 1 AND p.open = 1"
         " AND me.greeting_only = 0 AND p.greeting_only = 0"
+        # Unlike EXISTS, this can't become a join of all members.
+        " AND (SELECT 1 FROM members a JOIN members b ON b.guild_id = a.guild_id"
+        " AND b.user_id = p.user_id WHERE a.user_id = me.user_id"
+        f" AND {is_live_sql('a.guild_id')} LIMIT 1) IS NOT NULL"
         f" EXCEPT SELECT user_id, other_id FROM relationships me WHERE {requested} AND type = ?"
         f" EXCEPT SELECT other_id, user_id FROM relationships WHERE {is_other} AND type = ?"
         f" UNION SELECT user_id, other_id FROM relationships me WHERE {requested} AND type = ?)"
@@ -146,7 +150,7 @@ class RelationshipQueries(BaseQueries):
         """Return the IDs of the users who see this user's presence outside guilds, ascending.
 
         These are friends, and users whose DM with this user is in the lists of both, unless one
-        of them blocks the other, or it has only a greeting.
+        of them blocks the other, they share no guild, or it has only a greeting.
         """
         return await self._database.read_batched(_load_presence_watchers, user_id) or []
 

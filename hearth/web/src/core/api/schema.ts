@@ -902,11 +902,11 @@ export type RetentionPreview = { messages: number; files: number; file_bytes: nu
 
 export type RetentionRuleObject = { message_days: number | null; file_days: number | null; audit_log_days: number | null; keep_pins: boolean; include_dms: boolean; exempt: boolean; level: "server" | "guild" | "channel"; starts_at: string | null };
 
-export type ReviewItem = { type: "passkey" | "identity" | "email" | "former_email" | "second_factor" | "recovery_key" | "authorization" | "application" | "bot" | "integration" | "role" | "webhook" | "invite" | "friend" | "ownership" | "operator" | "username" | "application_url"; id: string; name: string; place: string | null; created_at: string | null; recent: boolean; removable: boolean };
+export type ReviewItem = { type: "passkey" | "identity" | "email" | "former_email" | "second_factor" | "recovery_key" | "authorization" | "application" | "bot" | "integration" | "role" | "webhook" | "invite" | "friend" | "ownership" | "operator" | "username" | "application_url" | "webhook_url"; id: string; name: string; place: string | null; created_at: string | null; recent: boolean; removable: boolean };
 
 export type ReviewObject = { items: Array<ReviewItem> };
 
-export type ReviewRemoval = { type: "passkey" | "identity" | "email" | "former_email" | "second_factor" | "recovery_key" | "authorization" | "application" | "bot" | "integration" | "role" | "webhook" | "invite" | "friend" | "ownership" | "operator" | "username" | "application_url"; id: string; password: string };
+export type ReviewRemoval = { type: "passkey" | "identity" | "email" | "former_email" | "second_factor" | "recovery_key" | "authorization" | "application" | "bot" | "integration" | "role" | "webhook" | "invite" | "friend" | "ownership" | "operator" | "username" | "application_url" | "webhook_url"; id: string; password: string };
 
 export type RevokeForm = { client_id?: string; client_secret?: string; token?: string };
 
