@@ -60,7 +60,10 @@ async def test_every_new_way_in_is_an_alert(app, box, club, monkeypatch):
     await run_admin(app, "create_reset_link", user="dan")
     await run_admin(app, "create_token", user="dan")
     events = [row for row in await history(app, token) if int(row["id"]) > int(before)]
-    assert [row["type"] for row in events if not row["alert"]] == ["bot_added"]
+    assert [row["type"] for row in events if not row["alert"]] == [
+        "bot_added",
+        "webhook_urls_viewed",
+    ]
     assert [(row["type"], row["detail"]) for row in reversed(events) if row["alert"]] == [
         ("backup_codes_created", None),
         ("passkey_added", "Phone"),
