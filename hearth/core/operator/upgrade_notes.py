@@ -10,7 +10,7 @@ from collections.abc import Iterable
 from posixpath import normpath
 
 NOTES: dict[int, tuple[str, ...]] = {
-    94: (
+    96: (
         "From a version before 0.2.0, stop all workers and nodes before you start this one. You"
         " can roll back only to data format 76 or later. An older snapshot is still a plain"
         " backup.",
@@ -25,13 +25,14 @@ NOTES: dict[int, tuple[str, ...]] = {
         " `backups.local = false`. Tools that copy the data directory should keep hard links or"
         " skip `backups/local`. If you roll back for good, delete that directory.",
         "Local backups keep deleted content for the undo period, a week by default, and"
-        " moderators' deletions for up to twice that. Update your privacy notice. `hearth admin"
-        " compact --delete-backups` erases them at once.",
+        " deletions that could be undone for up to twice that. Update your privacy notice."
+        " `hearth admin compact --delete-backups` erases them at once.",
         "The alert `backup-offsite` stays until a backup has left the data's disk. If other"
         " tools back up the server, run `hearth backups external`.",
         "One person's files can take a quarter of the disk, unless you set `media.user_bytes` (0"
-        " means no limit) or use a bucket. The limit now includes their bots and webhooks. People"
-        " above it keep their files, but can't add any.",
+        " means no limit) or use a bucket. The limit now includes their bots and webhooks, and"
+        " files that moderators can still restore. People above it keep their files, but can't"
+        " add any.",
         "Uploads, exports and imports stop at the [`disk-low`"
         " level](../operate/monitoring.md#disk-space). If that alert is active, free some space"
         " first.",
@@ -51,10 +52,13 @@ NOTES: dict[int, tuple[str, ...]] = {
         " demoted or leaves. Before a manager leaves, another should take over their bots, feeds"
         " and follows.",
         "Existing [webhook URLs](../bots/webhooks.md) work until their creator is sanctioned or"
-        " demoted, or leaves as a manager. All managers saw the same URL, so owners should reset"
-        " those that a former manager could have copied.",
+        " demoted, or leaves as a manager, or until that person's account is deleted. All"
+        " managers saw the same URL, so owners should reset those that a former manager could"
+        " have copied.",
         "Owners whose invites give roles get a notice, because moderators could copy those"
-        " codes. They should replace the invites, and check who has the roles.",
+        " codes. They should replace the invites, and check who has the roles. From now on, an"
+        " invite stops giving roles with management permissions when somebody who could see it is"
+        " demoted or leaves.",
         "AutoMod alerts quote a message only if all of their readers, including bots, can read"
         " its channel. Restrict the alert channel to keep the quotes. Earlier alerts keep theirs"
         " until somebody deletes them.",
@@ -66,8 +70,11 @@ NOTES: dict[int, tuple[str, ...]] = {
         "The first start removes edited-out text from existing forwards, and bystanders'"
         " messages from decided reports. Only a backup keeps them.",
         "A password reset also [ends what the account added in the last 30"
-        " days](../use/intruder.md#what-a-recovery-ends), including bot tokens. Its owner gets"
-        " the list, and must issue new ones.",
+        " days](../use/intruder.md#what-a-recovery-ends), including bot tokens and recently"
+        " viewed webhook URLs. Its owner gets the list, and must issue new ones.",
+        "An import refuses a truncated or damaged zip, so download it again. Export files that"
+        " aren't Unicode are no longer read as Windows-1252. The check lists them, so that you"
+        " can save them as UTF-8.",
         "Update your scripts: `POST /auth/login` takes `login`, and no longer `email`. Deleting"
         " or transferring a community with a user's token needs `password`. `PATCH"
         " /guilds/{id}/bots`, the `capped` fields, `bots_capped` in exports, the alert"
