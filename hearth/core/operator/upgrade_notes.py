@@ -102,13 +102,8 @@ NOTES: dict[int, tuple[str, ...]] = {
         " reports a removal, as Keycloak does. Users of [other"
         " providers](../operate/sso-providers.md) get `grace_hours`, unless you set"
         ' `rejected_token = "lock"`.',
-        "SIGHUP restarts a single process that has no terminal, where it used to kill it.",
     ),
     66: (
-        "The client now follows browsers that are set to Spanish, French, Portuguese, Russian,"
-        " Polish or Japanese. An English account's emails and notifications switch once, when its"
-        " owner next opens the client in another language. Settings → Appearance changes them"
-        " back.",
         "With Cassandra, the first start adds the table `snapshots`, so it needs the `CREATE`"
         " permission.",
         "With Cassandra, the search index is split into `search/` in the background, or discarded"
@@ -125,35 +120,21 @@ NOTES: dict[int, tuple[str, ...]] = {
         " approval, switch to [direct mode](../operate/link-previews.md#gif-search).",
         "Bans from discord.py bots delete one day of messages, as on Discord, unless the bot passes"
         " `delete_message_seconds=0`.",
-        "Users can send 4,000 characters, and communities can have 250 emojis of each kind."
-        " Imported emojis that now fit become available. The earlier values are"
-        " `limits.message_length = 2000` and `limits.emojis = 50`.",
         "Follows of an age-restricted channel pause until the following channel is age-restricted"
         " too.",
-        "A server without activity in the day before the upgrade raises the [`expiry-clock`"
-        " alert](../operate/deletion.md#wrong-clocks-and-downtime).",
         "Check the log for warnings about settings. Paths now expand `~` and `$NAME`, unless they"
         " exist as written.",
-    ),
-    59: (
-        "`hearth doctor` labels warnings `warn` instead of `look`. Review scripts that read its"
-        " output.",
     ),
     55: (
         "With Cassandra, the first start [converts the"
         " keyspace](../operate/development-builds.md#upgrade-to-partitions). This can take hours,"
         " and chat is down meanwhile.",
-        "With Cassandra, communities are indexed at their first search, within the limit"
-        " `storage.search_bytes`.",
         "A cluster needs `storage.counters` to spread its writes. [Valkey](../scale/valkey.md) then"
         " carries all events, so it needs more memory, and its outage stops writes. Extend a"
         " restrictive ACL first, or the nodes refuse to start. Login and quota counters reset"
         " once.",
     ),
     54: (
-        "Logger names have changed, as has the wording of many log messages and of CLI output."
-        " Review log filters and alert rules. Metrics, settings, flags and `--json` keys keep"
-        " working.",
         "Link previews are on by default, so Hearth contacts linked sites. To keep them off, set"
         " `previews.enabled = false` first. Previews can store videos of up to 16 MB and copies of"
         " the images in bot embeds, and both count toward storage quotas.",
@@ -163,7 +144,6 @@ NOTES: dict[int, tuple[str, ...]] = {
         " can take them over](../moderate/sanctions.md).",
         "Banned users see the reason that a moderator enters. Reasons for earlier bans, and those"
         " from bots or the operator, stay private.",
-        "Zip archives for import are rejected if their central directory exceeds 200 MB.",
     ),
     53: (
         "`/etc/hearth` should be private, and the Debian package takes care of this. If you"
