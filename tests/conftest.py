@@ -10,7 +10,6 @@ import pytest
 from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
 
-from hearth.core.ids import set_corrections
 from tests.support import ast_workaround, fork_server
 from tests.support.requirements import missing
 from tests.support.sizes import SOAK
@@ -106,4 +105,6 @@ def pytest_collection() -> Generator[None, object, object]:
 @pytest.fixture(autouse=True)
 def forget_clock_corrections() -> None:
     """Keep one test's corrected clock from changing the times of the next test's IDs."""
+    from hearth.core.ids import set_corrections  # Only after `lowering.install`.
+
     set_corrections(())
