@@ -16,6 +16,7 @@ from hearth.cli import main
 from hearth.config import Config
 from hearth.core.cluster.nodes import NodeAddress
 from hearth.core.cluster.partitions import PARTITIONS, LeaseHolder, PartitionGrant, PartitionMap
+from hearth.core.operator.releases import PREVIOUS_MIGRATION_COUNT
 from hearth.net.cluster.client import ClusterClient
 from hearth.net.cluster.encryption import ClusterKey
 from hearth.net.cluster.leader_discovery import ClusterView, Discovery
@@ -39,7 +40,7 @@ def _socket(name: str) -> Path:
 
 
 def _identity(number: int) -> ProcessIdentity:
-    return ProcessIdentity(HOLDER.name, HOLDER.address, (), "", number, 0)
+    return ProcessIdentity(HOLDER.name, HOLDER.address, (), "", number, PREVIOUS_MIGRATION_COUNT)
 
 
 class FixedMap(Discovery):

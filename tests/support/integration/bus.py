@@ -21,6 +21,7 @@ from hearth.core.cluster.partitions import (
     partition_of,
 )
 from hearth.core.ids import SnowflakeGenerator
+from hearth.core.operator.releases import PREVIOUS_MIGRATION_COUNT
 from hearth.core.ports.broker import Broker, OnEntry, Position, Publication, Topic
 from hearth.core.ports.errors import StorageUnavailableError
 from hearth.net.cluster import protocol, remote_broker
@@ -286,13 +287,13 @@ class InProcessCluster:
         """The leader of the guild that Ann and Bob share."""
         return self.leader_of(GUILD_ID)
 
-    async def add_worker(self, migrations: int = 1) -> ClusterWorker:
+    async def add_worker(self, migrations: int = PREVIOUS_MIGRATION_COUNT) -> ClusterWorker:
         worker = ClusterWorker(self, migrations)
         self.workers.append(worker)
         await worker.start()
         return worker
 
-    async def add_leader(self, migrations: int = 1) -> ClusterLeader:
+    async def add_leader(self, migrations: int = PREVIOUS_MIGRATION_COUNT) -> ClusterLeader:
         leader = ClusterLeader(self, migrations)
         self.leaders.append(leader)
         await leader.start()
@@ -316,7 +317,11 @@ class InProcessCluster:
         await drain_outbox(to.runtime)
 
     async def fail_over(
-        self, old: ClusterLeader | None = None, *, is_frozen: bool = False, migrations: int = 1
+        self,
+        old: ClusterLeader | None = None,
+        *,
+        is_frozen: bool = False,
+        migrations: int = PREVIOUS_MIGRATION_COUNT,
     ) -> ClusterLeader:
         """Replace a leader that has crashed, or that lives on without knowing it."""
         old = old or self.leader

@@ -8,6 +8,7 @@ import pytest
 from hearth.core.cluster.leases import Assignment, Generation, Lease, LeaseState, LeaseTable
 from hearth.core.cluster.partitions import partition_of
 from hearth.core.errors import ApiError
+from hearth.core.operator.releases import PREVIOUS_MIGRATION_COUNT
 from hearth.core.ports.broker import Topic
 from hearth.net.cluster import client, link
 from hearth.net.cluster.bus import publisher, subscriber
@@ -338,14 +339,24 @@ async def test_a_reconnect_serves_calls_before_all_topics_are_synced(
     assert (bus.has_gaps, messages(bob), bob.code) == (False, [], 4004)
 
 
+async def test_leaders_refuse_a_worker_from_before_the_previous_release(
+    cluster: InProcessCluster, caplog: pytest.LogCaptureFixture
+) -> None:
+    starting = asyncio.create_task(cluster.add_worker(migrations=PREVIOUS_MIGRATION_COUNT - 1))
+    await wait_until(lambda: "Stop all processes, then start the new version." in caplog.text)
+    assert not starting.done()
+    starting.cancel()
+    await asyncio.wait([starting])
+
+
 async def test_a_worker_waits_for_leaders_that_have_its_migrations(
     cluster: InProcessCluster, worker: ClusterWorker, caplog: pytest.LogCaptureFixture
 ) -> None:
-    starting = asyncio.create_task(cluster.add_worker(migrations=2))
+    starting = asyncio.create_task(cluster.add_worker(migrations=PREVIOUS_MIGRATION_COUNT + 1))
     await wait_until(lambda: "waiting for a leader that runs" in caplog.text)
     for leader in [*cluster.leaders]:
         assert not starting.done()
-        await cluster.fail_over(leader, migrations=2)
+        await cluster.fail_over(leader, migrations=PREVIOUS_MIGRATION_COUNT + 1)
     newer = await starting
     assert newer.client.router.link_for(GUILD_ID).connection is None, "it connects on first use"
     for each in worker, newer:
