@@ -179,6 +179,19 @@ GRANTS = {
         "",
         f"INSERT INTO deleted_guilds (guild_id) VALUES ({GUILD}); {LEAVE}",
     ),
+    "transfer by a new user": (
+        "",
+        "INSERT INTO users (id, username) VALUES (5, 'new');"
+        f"INSERT INTO owner_actions VALUES (8, {GUILD}, 5, 1, 0)",
+    ),
+    "new bot": (
+        "CREATE TEMP TABLE added AS SELECT * FROM integrations; DELETE FROM integrations",
+        "INSERT INTO integrations SELECT * FROM added",
+    ),
+    "demotion": (
+        f"INSERT INTO departures VALUES ({GUILD}, {BOB}, 0, 0, 0, 0, NULL, 1)",
+        "",
+    ),
     "lost table": ("", "DELETE FROM members"),
     "expired timeout": (
         "",
@@ -343,6 +356,7 @@ def test_removals_stay_in_a_community_that_was_deleted_since(
     restore("DELETE FROM feeds", f"{LEAVE} DELETE FROM webhooks; {HIDE}")
     assert kinds(tmp_path) == {"departure", "webhook"}
     assert select(tmp_path / "older", "SELECT * FROM deleted_guilds") == []
+    assert select(tmp_path / "older", "SELECT * FROM owner_actions WHERE is_deletion") == []
 
 
 @pytest.mark.parametrize(
