@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import AsyncIterator
 from typing import Any
+from unittest.mock import AsyncMock
 
 import pytest
 
@@ -25,6 +26,7 @@ from hearth.core.errors import (
 )
 from hearth.core.events.base import Event
 from hearth.core.guilds.members import Member
+from hearth.core.ports.errors import DatabaseUnavailableError
 from hearth.core.users.models import User
 from hearth.runtime.maintenance import check_stores, purge_orphans
 from tests.support.actions.app import ANN, BOB, CAT, AppHarness
@@ -186,7 +188,23 @@ async def test_friends_need_no_shared_guild(app: AppHarness):
     await app.call("create_relationship", ANN, {}, user_id=BOB)
     await app.call("create_relationship", BOB, {}, user_id=ANN)
     await app.call("ban_user_from_guild", ANN, guild_id=2000, user_id=BOB)
-    assert await say(app, BOB, channel)
+    at = {"channel_id": channel, "message_id": int((await say(app, BOB, channel))["id"])}
+    assert await app.call("update_message", BOB, {"content": "edited"}, **at)
+
+
+@pytest.mark.parametrize("app", [1], indirect=True)
+async def test_an_outage_does_not_reopen_a_dm(app: AppHarness, monkeypatch: pytest.MonkeyPatch):
+    channel = await dm(app, ANN, BOB)
+    await say(app, BOB, channel)
+    await app.call("ban_user_from_guild", ANN, guild_id=2000, user_id=BOB)
+    outage = AsyncMock(side_effect=DatabaseUnavailableError("down", retry_s=1))
+    for _ in range(2):  # First the cache has the former guild, and then it has none.
+        with monkeypatch.context() as patch:
+            patch.setattr(app.leader.metadata, "shared_guilds", outage)
+            with pytest.raises((ApiError, DatabaseUnavailableError)):
+                await say(app, BOB, channel)
+        with pytest.raises(ApiError):
+            await say(app, BOB, channel)
 
 
 async def test_a_former_member_cannot_tell_that_they_are_blocked(app: AppHarness):

@@ -8,6 +8,7 @@ from msgspec.structs import replace
 
 from hearth.core.commits import Entity
 from hearth.core.errors import INVALID_WEBHOOK_TOKEN, ApiError
+from hearth.core.guilds.invite_access import can_see_invite
 from hearth.core.guilds.members import Member
 from hearth.core.operations import ANONYMOUS
 from hearth.core.permissions import DEFAULT_PERMISSIONS, P
@@ -361,3 +362,55 @@ async def test_an_invite_keeps_its_roles_if_no_other_reader_is_demoted(
         for name in ("add_guild_member_role", "delete_guild_member_role"):
             await call_in_guild(app, name, user_id=member_id, role_id=managing)
     assert await invite_roles(app, code) == {managing, plain}
+
+
+async def test_the_operator_sees_an_invite_with_roles(app: AppHarness) -> None:
+    code, _, _ = await create_role_invite(app, ANN)
+    invite = await app.leader.metadata.invite(code)
+    assert invite is not None
+    assert can_see_invite(await app.snapshot(), None, invite)
+
+
+async def test_becoming_an_administrator_is_no_demotion(app: AppHarness, admin_role: int) -> None:
+    await create_application(app, owner_id=CAT)
+    await add_bot(app, ANN, P.ADMINISTRATOR)
+    await call_in_guild(app, "update_guild_member", ANN, {"roles": [admin_role]}, user_id=CAT)
+    assert (await app.snapshot()).integrations[APP].user_id == ANN
+
+
+@pytest.mark.parametrize("loss", ["role taken", "kicked"])
+async def test_leaving_does_not_resume_a_paused_invite(
+    app: AppHarness, admin_role: int, loss: str
+) -> None:
+    channel_id = TEXT if loss == "kicked" else HIDDEN
+    invite = await app.call("create_channel_invite", BOB, {}, channel_id=channel_id)
+    await LOSSES[loss](app, admin_role)
+    if loss == "kicked":
+        await app.join(BOB)
+    await LOSSES["left"](app, admin_role)
+    assert not await succeeds(app, "invite_resolve", NO_TOKEN, code=invite["code"])
+
+
+async def test_an_ordinary_members_invite_outlives_their_membership(app: AppHarness) -> None:
+    allow = {"type": 1, "allow": P.VIEW_CHANNEL}
+    at: dict[str, Any] = {"channel_id": HIDDEN, "overwrite_id": BOB}
+    await app.call("set_channel_permission_overwrite", ANN, allow, **at)
+    invite = await app.call("create_channel_invite", BOB, {}, channel_id=HIDDEN)
+    await call_in_guild(app, "leave_guild", BOB)
+    assert await succeeds(app, "invite_resolve", CAT, code=invite["code"])
+
+
+@pytest.mark.usefixtures("admin_role")
+async def test_banning_a_bot_with_its_person_leaves_nothing_of_it(app: AppHarness) -> None:
+    await create_application(app, owner_id=BOB)
+    await add_bot(app, BOB, P.ADMINISTRATOR)
+    hook = await create_hook(app, APP)
+    snapshot = await app.snapshot()
+    earlier = [
+        replace(snapshot.webhooks[int(hook["id"])], outlives_creator=True),
+        replace(snapshot.integrations[APP], is_cap_deferred=True),
+    ]
+    await store(app, save=earlier)
+    await call_in_guild(app, "bulk_ban_users_from_guild", ANN, {"user_ids": [BOB, APP]})
+    snapshot = await app.snapshot()
+    assert (APP in snapshot.members, snapshot.integrations, snapshot.webhooks) == (False, {}, {})
