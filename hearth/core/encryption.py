@@ -3,8 +3,7 @@
 The key is 32 random bytes, and each purpose gets its own derived key. There are two formats:
 
 - Current: a format byte, the nonce, and the output of AES-256-GCM.
-- Legacy: the nonce, HMAC-SHA256 in counter mode, and an HMAC of both. It stays readable forever,
-  and is written only for an earlier version: during a rolling upgrade, and by a rollback.
+- Legacy: the nonce, HMAC-SHA256 in counter mode, and an HMAC of both. It is only read.
 """
 
 import base64
@@ -18,9 +17,6 @@ if TYPE_CHECKING:
     from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 NONCE_BYTES = 16
-
-AEAD_MIGRATION = "0059_aead"
-"""Versions without this migration read only the legacy format."""
 
 _FORMAT = b"\x01"
 _HEADER_BYTES = len(_FORMAT) + NONCE_BYTES
@@ -38,13 +34,8 @@ def keyed_hash(key: bytes, purpose: str, text: bytes) -> bytes:
     return hmac.digest(_derive_key(key, purpose), text, hashlib.sha256)
 
 
-def seal(
-    key: bytes, purpose: str, plaintext: bytes, nonce: bytes, *, legacy: bool = False
-) -> bytes:
+def seal(key: bytes, purpose: str, plaintext: bytes, nonce: bytes) -> bytes:
     """Encrypt `plaintext`. `nonce` must be random, or a keyed hash of the plaintext."""
-    if legacy:
-        body = nonce + _apply_legacy_keystream(key, purpose, nonce, plaintext)
-        return body + keyed_hash(key, f"{purpose} tag", body)
     return _FORMAT + nonce + _create_cipher(key, purpose).encrypt(nonce, plaintext, _FORMAT)
 
 

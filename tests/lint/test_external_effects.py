@@ -69,7 +69,6 @@ DELETIONS = {
         "store/cassandra/bulk/ownership.py:empty_keyspace",
         "store/cassandra/bulk/ownership.py:release_keyspace",
         "store/cassandra/bulk/ownership.py:reserve_keyspace",
-        "store/cassandra/legacy/refill.py:refill_keyspace",
         "store/cassandra/stored.py:move_from_disk",
         "store/cassandra/stored.py:release",
     ],

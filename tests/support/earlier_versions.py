@@ -19,6 +19,7 @@ import aiohttp
 import lmdb
 
 from hearth.core.imports.bridge.models import CONSENT_EXPIRY_MARKER
+from hearth.core.operator.releases import MIN_ROLLBACK_FORMAT
 from hearth.core.operator.stamps import BUCKET_TAKEOVER_CURSOR, DOUBT_CURSOR
 from hearth.store.backups.carry_over import (
     carry_refresh_tokens,
@@ -28,7 +29,8 @@ from hearth.store.backups.carry_over import (
     unpublish_channels,
 )
 from hearth.store.files.marker import write_marker
-from hearth.store.sql.migrate import load_migrations
+from hearth.store.sql.migrate import load_migrations, migrate
+from hearth.store.sql.sqlite import SqliteEngine
 from tests.contract.dumps import DUMPS, read_dump
 from tests.support.harness import PASSWORD, Client, Server
 from tests.support.paths import GOLDEN_FORMATS, GOLDEN_SCHEMAS, ROOT, SITECUSTOMIZE_DIR
@@ -44,6 +46,9 @@ def _lacks_a_migration(schema: str) -> bool:
 
 SCHEMAS = [name for name in DUMPS if _lacks_a_migration(name)]
 """The golden dumps that lack a migration of this version."""
+
+ROLLBACK_SCHEMAS = [name for name in SCHEMAS if int(name[:4]) >= MIN_ROLLBACK_FORMAT]
+"""Those of them that a rollback returns to."""
 
 RELEASES = {
     1: "e5b997d",
@@ -80,6 +85,8 @@ LAST_RELEASE = RELEASES[max(RELEASES)]
 OLDER_FORMATS = [number for number in reversed(RELEASES) if number < int(_NAMES[-1][:4])]
 """The released formats that this version migrates, newest first."""
 
+ROLLBACK_FORMATS = [number for number in OLDER_FORMATS if number >= MIN_ROLLBACK_FORMAT]
+
 FILES = [b"the first file", b"the second file"]
 TEXTS = ["one", "two", "three"]
 
@@ -108,7 +115,7 @@ def from_dump(data: Path, schema: str) -> Path:
 def unpack_old_data(data: Path) -> dict[str, Any]:
     """Unpack the data directory in which commit 6742cc8 ran `populate`.
 
-    Return what `populate` returned.
+    Migrate it to the oldest format that a rollback writes, and return what `populate` returned.
     """
     with tarfile.open(GOLDEN_FORMATS / "data-6742cc8.tar.gz") as archive:
         for member in archive:
@@ -116,6 +123,10 @@ def unpack_old_data(data: Path) -> dict[str, Any]:
             source = archive.extractfile(member)
             assert source is not None
             (data / member.name).write_bytes(source.read())
+    migrations = [each for each in load_migrations() if int(each.name[:4]) <= MIN_ROLLBACK_FORMAT]
+    engine = SqliteEngine(data / "metadata.db")
+    with closing(engine.connect(write=True)) as connection:
+        migrate(connection, engine.keywords, migrations)
     return json.loads((data / "lived.json").read_bytes())
 
 
@@ -181,6 +192,8 @@ def content_hashes(data: Path) -> dict[str, str]:
             if name == "cursors":  # A restore marks its result as unconfirmed and outdated.
                 marks = DOUBT_CURSOR, BUCKET_TAKEOVER_CURSOR, CONSENT_EXPIRY_MARKER
                 rows = [row for row in rows if not row[0].startswith(marks)]
+            if name == "alerts":  # It also tells the operator what it has undone.
+                rows = [row for row in rows if row[0] != "restore"]
             parts[f"{kind} {name}"] = text, sorted(map(repr, rows))
     with (
         lmdb.open(str(data / "messages"), readonly=True, lock=False, max_dbs=16) as env,

@@ -71,6 +71,8 @@ def _check_data(config: Config) -> list[Finding]:
     upgrade = snapshot.read_last_upgrade(data)
     if upgrade is None or upgrade.after != schema:
         return []
+    if obstacle := snapshot.find_rollback_obstacle(data, upgrade):
+        return [Finding(_SUBJECT, "ok", obstacle)]
     end = format_time(upgrade.wall + config.updates.snapshot_days * DAY_S)
     text = (
         f"`hearth rollback` can return to the data as of {format_time(upgrade.wall)}, until {end}."

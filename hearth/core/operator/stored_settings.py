@@ -10,11 +10,9 @@ from hearth.core.encryption import seal, unseal
 _PURPOSE = "settings"
 
 
-def encrypt_settings(
-    key: bytes, values: Mapping[str, Any], nonce: bytes, *, legacy: bool = False
-) -> bytes:
+def encrypt_settings(key: bytes, values: Mapping[str, Any], nonce: bytes) -> bytes:
     """Encode and encrypt the values for storage."""
-    return seal(key, _PURPOSE, msgspec.json.encode(values), nonce, legacy=legacy)
+    return seal(key, _PURPOSE, msgspec.json.encode(values), nonce)
 
 
 def decrypt_settings(key: bytes, content: bytes) -> dict[str, Any] | None:

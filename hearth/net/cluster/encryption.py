@@ -58,9 +58,9 @@ class ClusterKey:
         """Return the cipher for the datagrams of one sender."""
         return ChaCha20Poly1305(keyed_hash(self._key, "datagrams", sender))
 
-    def seal(self, plaintext: bytes, *, legacy: bool = False) -> bytes:
+    def seal(self, plaintext: bytes) -> bytes:
         """Encrypt `plaintext` for shared storage."""
-        return seal(self._key, "shared", plaintext, os.urandom(NONCE_BYTES), legacy=legacy)
+        return seal(self._key, "shared", plaintext, os.urandom(NONCE_BYTES))
 
     def unseal(self, sealed: bytes) -> bytes | None:
         """Return what a node sealed, or None if that node has another key."""

@@ -486,6 +486,8 @@ def find_rollback_target(config: Config) -> tuple[Executable, PreviousVersion]:
         upgrade = snapshot.read_last_upgrade(config.server.data)
         if upgrade is None or upgrade.after != known_schema() or upgrade.before - previous.schema:
             raise StorageOpenError("There is no snapshot that the earlier executable can open.")
+        if obstacle := snapshot.find_rollback_obstacle(config.server.data, upgrade):
+            raise StorageOpenError(obstacle)
         if _uses_external_storage(config):
             raise StorageOpenError("The console cannot roll back data on storage servers.")
     return Executable(path), previous

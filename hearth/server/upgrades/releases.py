@@ -158,10 +158,14 @@ class UpdateChecker:
         since = None
         unsupported: list[str] = []
         upgrade = await asyncio.to_thread(snapshot.read_last_upgrade, self._data)
+        notes = [] if upgrade is None else find_notes(get_data_format(upgrade.before))
         if version is None and upgrade is not None and upgrade.after == self._schema:
-            version, since = upgrade.version, timestamp(int(upgrade.wall * 1000))
-            until = timestamp(int((upgrade.wall + config.updates.snapshot_days * DAY_S) * 1000))
-            unsupported = await asyncio.to_thread(_find_unsupported, self._data)
+            if obstacle := snapshot.find_rollback_obstacle(self._data, upgrade):
+                notes.append(obstacle)
+            else:
+                version, since = upgrade.version, timestamp(int(upgrade.wall * 1000))
+                until = timestamp(int((upgrade.wall + config.updates.snapshot_days * DAY_S) * 1000))
+                unsupported = await asyncio.to_thread(_find_unsupported, self._data)
         return UpdatesState(
             looks=config.updates.url is not None,
             suggested_url=release_url(),
@@ -177,7 +181,7 @@ class UpdateChecker:
             rollback_unsupported=unsupported,
             commit=COMMIT,
             data_format=get_data_format(self._schema),
-            notes=[] if upgrade is None else find_notes(get_data_format(upgrade.before)),
+            notes=notes,
         )
 
     async def install(self) -> list[TaskFinding]:

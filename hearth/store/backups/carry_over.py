@@ -14,7 +14,7 @@ from typing import Any
 from msgspec.structs import replace
 
 from hearth.core.backups.manifest import KEY_FILE
-from hearth.core.encryption import AEAD_MIGRATION, NONCE_BYTES
+from hearth.core.encryption import NONCE_BYTES
 from hearth.core.imports.authors import ALL_GUILDS, hash_author_id
 from hearth.core.imports.bridge.models import CONSENT_EXPIRY_MARKER
 from hearth.core.imports.claims.models import ANONYMIZED
@@ -457,7 +457,7 @@ def carry_operator_log(newer: str, older: Path) -> bool:
 def carry_backup_settings(newer: str, older: Path, key: bytes, also: tuple[str, ...] = ()) -> None:
     """Give `older` the console's backup settings from `newer`, and those named in `also`.
 
-    Every version that has the table ignores the settings that it does not know. Raises OSError.
+    Every version ignores the settings that it does not know. Raises OSError.
     """
     uri = f"{older.absolute().as_uri()}?mode=rw"
     try:
@@ -468,14 +468,12 @@ def carry_backup_settings(newer: str, older: Path, key: bytes, also: tuple[str, 
             )
             if changes and current is None:
                 raise OSError("The backup settings are damaged.")
-            if current is None or not _columns(old, "stored_settings"):
+            if current is None:
                 return
             kept = ("backups.", *also)
             values = {k: v for k, v in (earlier or {}).items() if not k.startswith(kept)}
             values |= {k: v for k, v in current.items() if k.startswith(kept)}
-            schema = _select(old, "_sqlite_migrations", "name FROM _sqlite_migrations")
-            nonce, legacy = secrets.token_bytes(NONCE_BYTES), (AEAD_MIGRATION,) not in schema
-            row = revision + 1, encrypt_settings(key, values, nonce, legacy=legacy)
+            row = revision + 1, encrypt_settings(key, values, secrets.token_bytes(NONCE_BYTES))
             old.execute(
                 "REPLACE INTO stored_settings (id, revision, content) VALUES (1, ?, ?)", row
             )

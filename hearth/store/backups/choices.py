@@ -17,7 +17,6 @@ from typing import NamedTuple
 import lmdb
 import msgspec
 
-from hearth.core.encryption import AEAD_MIGRATION
 from hearth.core.guilds.channels import ChannelType
 from hearth.core.imports.bridge.models import CONSENT_EXPIRY_MARKER
 from hearth.core.users.auth.models import ACTIVE, DELETED, DISABLED, RECOVERY_KEY_KIND
@@ -53,21 +52,17 @@ class Choice(NamedTuple):
     steps: str = "delete update insert"
     columns: str = ""
     """The columns to copy. Empty for all."""
-    sealed: bool = False
-    """Whether versions without AES-GCM cannot read the newer rows."""
-    since: str = ""
-    """The migration of the first version that understands the rows, if their table is older."""
     optional: bool = False
     """Whether a version without the table drops the rows without a warning."""
 
 
 CHOICES = (
     Choice("passwords", "credentials", _USER),
-    Choice("two-factor authentication", "second_factors", _USER, sealed=True),
-    Choice("two-factor authentication", "recovery_codes", _USER, sealed=True),
+    Choice("two-factor authentication", "second_factors", _USER),
+    Choice("two-factor authentication", "recovery_codes", _USER),
     Choice("passkeys", "passkeys", _USER),
     Choice("linked providers", "identities", _USER, columns="user_id issuer subject"),
-    Choice("email addresses", "mail_addresses", _USER, sealed=True),
+    Choice("email addresses", "mail_addresses", _USER),
     Choice("email addresses", "former_addresses", _USER, optional=True),
     Choice("security history", "security_events", _USER, "insert", optional=True),
     # A newer login may be an intruder's, and its user can log in again. A bot cannot.
@@ -77,21 +72,14 @@ CHOICES = (
         "login link revocations", "links", f"({_USER} OR kind = 'claim') AND {_UNEXPIRED}", "delete"
     ),
     Choice("login link revocations", "login_codes", _USER, "delete update"),
-    # An earlier version can't void a key, so a stolen one would work after the next upgrade.
-    Choice(
-        "recovery keys",
-        "links",
-        f"{_USER} AND kind = '{RECOVERY_KEY_KIND}'",
-        "insert",
-        since="0076_login_codes",
-    ),
+    Choice("recovery keys", "links", f"{_USER} AND kind = '{RECOVERY_KEY_KIND}'", "insert"),
     Choice("device removals", "devices", _USER, "delete"),
     Choice("device removals", "voice_remotes", _USER, "delete"),
     Choice("authorized applications", "authorizations", _GRANT),
     Choice("authorized applications", "authorization_codes", _GRANT, "delete update"),
     Choice("authorized applications", "access_tokens", _GRANT),
     Choice("application secrets", "applications", "bot_id IN people", "update", "secret_hash"),
-    Choice("webhook URLs", "webhooks", "true", "update", "token_hash sealed_token", sealed=True),
+    Choice("webhook URLs", "webhooks", "true", "update", "token_hash sealed_token"),
     Choice("webhook URLs", "webhooks", "true", "update", "recovered_ids", optional=True),
     Choice(
         "application settings",
@@ -286,8 +274,7 @@ def find_unsupported(older: str) -> list[str]:
         labels = [
             choice.label
             for choice in CHOICES
-            if not _is_understood(sql, choice, is_rollback=True)
-            or _missing_columns(sql, choice, columns[choice.table])
+            if _missing_columns(sql, choice, columns[choice.table])
         ]
     return list(dict.fromkeys(labels))
 
@@ -298,12 +285,11 @@ def keep_choices(
     newer: Sequence[str],
     *,
     expects_newer: bool = False,
-    is_rollback: bool = False,
 ) -> list[str]:
     """Copy users' choices from `newer` metadata, the newest last, into `restored`.
 
     `messages` is the restored message log, which backups and snapshots hold as LMDB with any
-    backend. `is_rollback` says that the version which wrote `restored` will run it.
+    backend.
 
     Return the lines that tell the operator what was kept and what was not. Any warning also becomes
     an alert, and with `expects_newer`, so does a lack of usable data. Raises OSError.
@@ -316,7 +302,7 @@ def keep_choices(
             uri = f"{restored.absolute().as_uri()}?mode=rw"
             with closing(sqlite3.connect(uri, uri=True)) as sql:
                 if _attach(sql, source):
-                    _copy_choices(sql, messages, kept, lost, is_rollback=is_rollback)
+                    _copy_choices(sql, messages, kept, lost)
                     _clear_replaced(sql, kept, lost)
                     reverted = _count_consequences(sql, lost)
                     _expire_lost_consents(sql)
@@ -377,7 +363,7 @@ def keep_revocations(restored: Path, messages: Path | None, newer: str, since: f
     try:
         with closing(sqlite3.connect(f"{restored.absolute().as_uri()}?mode=rw", uri=True)) as sql:
             _attach(sql, newer)
-            _copy_choices(sql, messages, [], [], is_rollback=False, choices=choices)
+            _copy_choices(sql, messages, [], [], choices=choices)
     except sqlite3.DatabaseError as error:
         tolerate_corruption(error, "list of revocations")
 
@@ -422,7 +408,6 @@ def _copy_choices(
     kept: list[str],
     lost: list[str],
     *,
-    is_rollback: bool,
     choices: Sequence[Choice] = CHOICES,
 ) -> None:
     """Add the label of each choice that has changed to `kept` or to `lost`."""
@@ -435,8 +420,7 @@ def _copy_choices(
                 if choice.table == "erased_messages":
                     changes, is_possible = _erase_again(sql, messages)
                 else:
-                    is_understood = _is_understood(sql, choice, is_rollback=is_rollback)
-                    is_possible = is_understood and not _is_wiped(sql, choice, changes)
+                    is_possible = not _is_wiped(sql, choice, changes)
                     if _uses_missing_columns(sql, choice):
                         lost.append(choice.label)
                 if not is_possible:
@@ -483,14 +467,6 @@ def _replace_group_owners(sql: sqlite3.Connection) -> None:
         f" WHERE type = {ChannelType.GROUP_DM:d}"
         " AND owner_id IS NOT (SELECT c.owner_id FROM newer.channels c WHERE c.id = channels.id)"
     )
-
-
-def _is_understood(sql: sqlite3.Connection, choice: Choice, *, is_rollback: bool) -> bool:
-    """Return whether the version that will run the restored data can use the newer rows."""
-    schema = {name for (name,) in sql.execute("SELECT name FROM main._sqlite_migrations")}
-    if choice.sealed and AEAD_MIGRATION not in schema:
-        return False
-    return not (is_rollback and choice.since) or choice.since in schema
 
 
 def _missing_columns(sql: sqlite3.Connection, choice: Choice, newer: Iterable[str]) -> list[str]:

@@ -19,7 +19,7 @@ from hearth.core.backups.restrictions import (
     summarize,
 )
 from hearth.core.backups.stricter import SETTINGS
-from hearth.core.encryption import AEAD_MIGRATION, NONCE_BYTES
+from hearth.core.encryption import NONCE_BYTES
 from hearth.core.operator.stored_settings import decrypt_settings, encrypt_settings
 from hearth.core.users.auth.models import ACTIVE, DELETED, SUSPENDED
 from hearth.store.backups.carry_over import store_alert, tolerate_corruption
@@ -146,9 +146,8 @@ def _keep_settings(data: Comparison, key: bytes) -> list[str]:
             values[name] = value
             data.record("setting", {"name": name}, old.get(name), value)
     if values != old:
-        schema = {name for (name,) in data.sql.execute("SELECT name FROM main._sqlite_migrations")}
         nonce = secrets.token_bytes(NONCE_BYTES)
-        content = encrypt_settings(key, values, nonce, legacy=AEAD_MIGRATION not in schema)
+        content = encrypt_settings(key, values, nonce)
         revision = old_row["revision"] + 1 if old_row else 1
         data.sql.execute("REPLACE INTO main.stored_settings VALUES (1, ?, ?)", (revision, content))
     defaults = {name: setting.default for name, setting in SETTINGS.items()}

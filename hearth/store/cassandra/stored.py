@@ -19,14 +19,12 @@ from hearth.store.cassandra.bulk.ownership import (
     open_state,
     release_keyspace,
     reserve_keyspace,
-    set_values,
 )
 from hearth.store.cassandra.connection import CassandraConnection
 from hearth.store.cassandra.fencing import StartupHistory, take_over_all
 from hearth.store.cassandra.heartbeat import require_no_other_server
 from hearth.store.cassandra.keyspace import explain_open_errors, has_tables, read_server_table
 from hearth.store.cassandra.legacy.migration import delete_first_format, migrate_keyspace
-from hearth.store.cassandra.legacy.refill import refill_keyspace
 from hearth.store.cassandra.legacy.replica import sync_replica
 from hearth.store.cassandra.stamp import has_current_stamp, read_stamp_history
 from hearth.store.cassandra.tables import FORMAT
@@ -201,18 +199,13 @@ class StoredKeyspace:
         with self.connect() as connection:
             release_keyspace(connection)
 
-    def refill(self, id: str, sql: SqlConnection, *, first_format: bool) -> None:
+    def refill(self, id: str, sql: SqlConnection) -> None:
         """Replace the released keyspace's messages with the data directory's log. Idempotent.
 
         The new `id` keeps out every node that still has state from the replaced messages.
         """
         if self.id() != id:
-            if first_format:
-                with self.connect() as connection:
-                    refill_keyspace(connection, self._log, id, self._map_size_bytes)
-                    set_values(connection, id=id, filling=None)
-            else:
-                self.move_from_disk(sql, id=id)
+            self.move_from_disk(sql, id=id)
         shutil.rmtree(self._ledger, ignore_errors=True)
         self._save_id(id)
 

@@ -11,7 +11,6 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.core.backups.manifest import MESSAGES_FILE
-from hearth.core.encryption import AEAD_MIGRATION
 from hearth.core.ports.errors import StorageOpenError
 from hearth.store.data_directory import CASSANDRA_ID_FILE
 from hearth.store.identity import ServerIdentity, read_identity
@@ -60,7 +59,7 @@ def decode_holder(note: bytes) -> SnapshotHolder | None:
 class Sealer(Protocol):
     """The key of the cluster."""
 
-    def seal(self, plaintext: bytes, *, legacy: bool = False) -> bytes: ...
+    def seal(self, plaintext: bytes) -> bytes: ...
     def unseal(self, sealed: bytes) -> bytes | None: ...
 
 
@@ -98,11 +97,8 @@ class ClusterRollback:
                 runs := connection.one(_OTHER_NODES_SQL) is not None
             ) and time.monotonic() < deadline:
                 time.sleep(0.1)
-            epoch = sum(
-                int(connection.all(f"SELECT coalesce(sum(epoch), 0) FROM {table}")[0][0])  # noqa: S608
-                for table in ("hearth_partitions", "hearth_places")
-                if _has_table(connection, table)
-            )
+            [(total,)] = connection.all("SELECT coalesce(sum(epoch), 0) FROM hearth_partitions")
+        epoch = int(total)
         if runs or since not in (None, epoch):
             raise StorageOpenError(
                 "Another node of the cluster is running. Stop Hearth on all machines, and run the"
@@ -111,24 +107,12 @@ class ClusterRollback:
         return epoch
 
     def publish_identity(self, connection: SqlConnection) -> None:
-        """Within the open transaction, make this node's keyspace that of the cluster.
-
-        The shared tables are not in the snapshot, so this encrypts them for the restored schema.
-        """
-        legacy = not connection.one(
-            "SELECT 1 FROM _sqlite_migrations WHERE name = ?", (AEAD_MIGRATION,)
-        )
-        for name, content in connection.all("SELECT name, content FROM hearth_notes"):
-            if (plaintext := self._key.unseal(bytes(content))) is not None:
-                note = self._key.seal(plaintext, legacy=legacy), name
-                connection.execute("UPDATE hearth_notes SET content = ? WHERE name = ?", note)
+        """Within the open transaction, make this node's keyspace that of the cluster."""
         identity = read_identity(self._data)
         assert identity is not None
-        sealed = self._key.seal(msgspec.msgpack.encode(identity), legacy=legacy)
+        sealed = self._key.seal(msgspec.msgpack.encode(identity))
         connection.execute("UPDATE hearth_shared SET sealed = ?", (sealed,))
         connection.execute("DELETE FROM hearth_notes WHERE name = ?", (SNAPSHOT_NOTE,))
-        # The upgrade has disabled the earlier version's elections. Its first node starts them anew.
-        connection.execute("DROP TABLE IF EXISTS hearth_voters")
 
     def follow(self, keyspace: "StoredKeyspace") -> bool:
         """Delete this node's derived data if another node has rolled the messages back.

@@ -67,6 +67,7 @@ from hearth.store.upgrades.snapshot import (
     clean_up,
     delete_derived_data,
     discard,
+    find_rollback_obstacle,
     read_last_upgrade,
     staging_paths,
     write_data_version,
@@ -77,9 +78,6 @@ if TYPE_CHECKING:
     from hearth.store.cassandra.stored import StoredKeyspace
 
 logger = logging.getLogger(__name__)
-
-_PARTITIONS_MIGRATION = "0055_partitions"
-"""Versions without it read only the first keyspace format."""
 
 _RESTORE_HINT = "Restore a backup from before the upgrade instead."
 _CLUSTER_HINT = "The data belongs to a cluster. Pass this node's config file with --config."
@@ -158,6 +156,8 @@ def find_revertible_upgrade(stores: RollbackStores) -> UpgradeRecord:
         raise StorageOpenError("The data has not been migrated. Start the earlier version.")
     if schema != upgrade.after:
         raise StorageOpenError(f"The data was upgraded again without a snapshot. {_RESTORE_HINT}")
+    if obstacle := find_rollback_obstacle(data, upgrade):
+        raise StorageOpenError(obstacle)
     backends = metadata.id(), get_bucket_url(data), read_keyspace_id(data)
     if backends != (upgrade.database, upgrade.bucket, upgrade.keyspace) or is_transferring(data):
         raise StorageOpenError(
@@ -228,7 +228,7 @@ def _back_up_and_plan(
         log = None if MESSAGES_FILE in damaged else staging_paths(data)[MESSAGES_FILE]
         choices = [f"{name} was already damaged before the upgrade." for name in damaged]
         choices += keep_restrictions(older, newer, key, is_rollback=True)
-        choices += keep_choices(older, log, [newer], expects_newer=True, is_rollback=True)
+        choices += keep_choices(older, log, [newer], expects_newer=True)
         choices += keep_edits(older, log, work_dir / "kept", newer)
         choices += carry_refresh_tokens(older, newer)
         carry_stamps(newer, older)
@@ -327,12 +327,9 @@ def switch(stores: RollbackStores, rollback: RollbackPlan) -> None:
     older = data / ROLLBACK_DIR / METADATA_FILE
     if metadata.address is None:
         older = staging_paths(data)[METADATA_FILE]
-    elif not older.exists():  # An earlier version has prepared this rollback.
-        older = data / SNAPSHOT_DIR / METADATA_FILE
     if stores.keyspace is not None:
-        first_format = _PARTITIONS_MIGRATION not in upgrade.before
         with open_writable(older) as sql:
-            stores.keyspace.refill(rollback.keyspace, sql, first_format=first_format)
+            stores.keyspace.refill(rollback.keyspace, sql)
     if metadata.address is None:
         metadata.checkpoint_wal()
         _replace(data, METADATA_FILE)

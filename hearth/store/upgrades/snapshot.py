@@ -20,6 +20,8 @@ from msgspec import Struct
 
 from hearth import __version__
 from hearth.core.backups.manifest import MESSAGES_FILE
+from hearth.core.operator.releases import MIN_ROLLBACK_FORMAT
+from hearth.core.operator.upgrade_notes import get_data_format
 from hearth.core.ports.errors import (
     StorageError,
     StorageOpenError,
@@ -81,6 +83,18 @@ def read_last_upgrade(data: Path) -> UpgradeRecord | None:
         )
     except ValueError:
         return None
+
+
+def find_rollback_obstacle(data: Path, upgrade: UpgradeRecord) -> str | None:
+    """Return what to do instead, if the snapshot is too old for a rollback."""
+    data_format = get_data_format(upgrade.before)
+    if data_format >= MIN_ROLLBACK_FORMAT:
+        return None
+    return (
+        f"The last upgrade cannot be rolled back: its snapshot has data format {data_format}, and"
+        f" a rollback needs {MIN_ROLLBACK_FORMAT} or later. To go back, restore the snapshot with"
+        f" the earlier version: hearth admin restore {data / SNAPSHOT_DIR} --data NEW"
+    )
 
 
 def require_no_rollback(data: Path) -> None:

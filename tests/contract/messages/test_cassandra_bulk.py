@@ -42,7 +42,7 @@ from hearth.store.sql.database import SqlConnection
 from hearth.store.transfer.messages import MessageTransfer
 from hearth.store.upgrades.metadata import open_writable
 from tests.support.memory_metadata import new_database
-from tests.support.services import cassandra
+from tests.support.services import cassandra, first_keyspace
 from tests.support.sizes import size
 
 pytestmark = pytest.mark.slow
@@ -366,9 +366,16 @@ async def test_a_stamp_replaces_one_from_a_clock_that_was_ahead(
             assert await store.read_stamp() == Stamp(value, value)
 
 
+def use_first_format(data: Path) -> None:
+    """Turn the log of `data` into the replica of a keyspace in the first format."""
+    connection = cassandra.shared_connection()
+    first_keyspace.fill_keyspace(connection, data / "messages", "server", MAP_BYTES)
+    (data / CASSANDRA_ID_FILE).write_text("server\n")
+
+
 def append_changes(n: int, at: int, changes: schema.Changes) -> None:
     """Commit a transaction of the first format without applying it to `messages`."""
-    query(schema.INSERT_CHANGES, 0, n, at, schema.encode_changes(changes), 0, at)
+    query(schema.INSERT_CHANGES, 0, n, at, first_keyspace.encode_changes(changes), 0, at)
 
 
 def stored(id: int, text: str) -> dict[tuple[int, bytes], bytes]:
@@ -384,7 +391,7 @@ async def test_the_first_format_is_migrated_from_any_replica(
     await populate(tmp_path)
     model = tmp_path / "model"
     shutil.copytree(tmp_path / "messages", model / "messages")
-    keyspace.refill("server", sql, first_format=True)
+    use_first_format(tmp_path)
     n, at = max(query("SELECT n, at FROM {}.changes WHERE part = 0"))
     edited, deleted = IDS[10:12]
     async with opened(model) as log:
@@ -450,7 +457,7 @@ async def test_a_migration_that_would_lose_something_keeps_the_first_format(
     tmp_path: Path, sql: SqlConnection, keyspace: StoredKeyspace, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     await populate(tmp_path)
-    keyspace.refill("server", sql, first_format=True)
+    use_first_format(tmp_path)
     write_all = load.write_all
     for lost in (Write.MARK, Write.BLOCK, Write.PINS):
 

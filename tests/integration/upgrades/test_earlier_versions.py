@@ -8,7 +8,11 @@ from pathlib import Path
 
 import pytest
 
-from hearth.core.operator.releases import PREVIOUS_FORMAT, PREVIOUS_MIGRATION_COUNT
+from hearth.core.operator.releases import (
+    MIN_ROLLBACK_FORMAT,
+    PREVIOUS_FORMAT,
+    PREVIOUS_MIGRATION_COUNT,
+)
 from hearth.core.users.relationships import RelationshipType
 from hearth.store.upgrades.metadata import StoredMetadata, known_schema
 from tests.support import earlier_versions
@@ -32,6 +36,7 @@ pytestmark = [pytest.mark.timeout(600)]
 WITH_BACKUPS = [
     RELEASES[number] for number in reversed(RELEASES) if number != earlier_versions.TEXT_ONLY_FORMAT
 ]
+WITH_ROLLBACK = [RELEASES[n] for n in reversed(RELEASES) if n >= MIN_ROLLBACK_FORMAT]
 
 
 @pytest.fixture(scope="module")
@@ -41,7 +46,7 @@ def previous(request: pytest.FixtureRequest) -> tuple[str, ...]:
     return earlier_versions.check_out(commit)
 
 
-@pytest.mark.parametrize("previous", variants(*WITH_BACKUPS[:3], "fe38b314"), indirect=True)
+@pytest.mark.parametrize("previous", variants(*WITH_ROLLBACK), indirect=True)
 async def test_a_recent_release_upgrades_and_takes_its_data_back(
     tmp_path: Path, previous: tuple[str, ...]
 ) -> None:

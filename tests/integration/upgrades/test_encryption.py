@@ -1,4 +1,4 @@
-"""Secrets survive upgrades from, and rollbacks to, the last version that cannot read AES-GCM."""
+"""Secrets survive an upgrade from the last version that cannot read AES-GCM."""
 
 import asyncio
 import sqlite3
@@ -11,12 +11,11 @@ from pathlib import Path
 import psycopg
 import pytest
 
-from hearth.store.backups.carry_over import carry_backup_settings, immutable_uri
 from tests.support.cli import hearth
 from tests.support.earlier_versions import RELEASES, check_out
 from tests.support.harness import PASSWORD, Client, Server
 from tests.support.integration.maintenance import change_settings
-from tests.support.integration.rollback import good, kept_in, rollback
+from tests.support.integration.rollback import good
 from tests.support.services import postgres
 from tests.support.services.smtp import mailbox
 from tests.support.variants import variants
@@ -85,7 +84,7 @@ def run_python(prefix: Prefix, *args: str | Path) -> None:
 
 
 @pytest.mark.parametrize("engine", variants("sqlite", "postgres"))
-async def test_an_upgrade_and_its_rollback(
+async def test_an_upgrade_and_its_backups(
     tmp_path: Path, old: Prefix, stack: AsyncExitStack, engine: str
 ) -> None:
     env = {"HEARTH_STORAGE_METADATA": postgres.server().create()} if engine == "postgres" else {}
@@ -99,23 +98,11 @@ async def test_an_upgrade_and_its_rollback(
     server.start()
     await assert_secrets(ann, "old")
     assert await write_secrets(ann, "new") == AEAD
-    change_settings(server, {"backups.keep_days": 99})
     await asyncio.to_thread(server.stop)
 
-    good(rollback(server.data, **env))
-    if engine == "sqlite":  # The console adds this step.
-        newer = immutable_uri(kept_in(server.data) / "metadata.db")
-        carry_backup_settings(
-            newer, server.data / "metadata.db", (server.data / "key").read_bytes()
-        )
-    server.prefix = old
-    server.start()
-    await assert_secrets(ann, "old")
-    assert (setting(server, "backups.keep_days") == 99) == (engine == "sqlite")
-    await asyncio.to_thread(server.stop)
-
-    for name, backup in ("old", tmp_path / "backup"), ("new", kept_in(server.data)):
-        good(hearth("admin", "restore", backup, "--data", tmp_path / name))
-        ann.server = Server(tmp_path / name).start()
-        await assert_secrets(ann, name)
+    for backup in tmp_path / "backup", server.data / "upgrades/snapshot":
+        restored = tmp_path / f"from-{backup.name}"
+        good(hearth("admin", "restore", backup, "--data", restored))
+        ann.server = Server(restored).start()
+        await assert_secrets(ann, "old")
         await asyncio.to_thread(ann.server.stop)

@@ -8,6 +8,7 @@ import shutil
 import signal
 import sqlite3
 import subprocess
+import sys
 import time
 from collections.abc import Iterator
 from contextlib import closing
@@ -21,6 +22,7 @@ from hearth import __version__
 from hearth.commands.config import load_config
 from hearth.commands.doctor.upgrades import check_versions
 from hearth.core.moderation.retention.models import GRACE_MS, MIN_WALL_MS
+from hearth.core.operator.releases import MIN_ROLLBACK_FORMAT
 from hearth.server.bootstrap import open_runtime
 from hearth.server.storage.files import open_files
 from hearth.server.upgrades.snapshot_expiry import run_snapshot_expiry
@@ -33,7 +35,15 @@ from hearth.store.suspicion import SUSPICION_FILE
 from hearth.store.upgrades.snapshot import SCRATCH_DIR, read_last_upgrade
 from tests.support import earlier_versions, fork_server
 from tests.support.cli import hearth, hearth_in_terminal
-from tests.support.earlier_versions import FILES, SCHEMAS, TEXTS, blob_path, content_hashes, history
+from tests.support.earlier_versions import (
+    FILES,
+    ROLLBACK_SCHEMAS,
+    SCHEMAS,
+    TEXTS,
+    blob_path,
+    content_hashes,
+    history,
+)
 from tests.support.harness import PASSWORD, Gateway, Server, wait_until
 from tests.support.integration.rollback import (
     expect_error,
@@ -49,10 +59,13 @@ from tests.support.services.s3 import settings as bucket_settings
 from tests.support.sizes import size
 from tests.support.variants import every_third, rotating, variants
 
+TOO_OLD = [name for name in SCHEMAS if name not in ROLLBACK_SCHEMAS]
+TOO_OLD_FORMATS = [n for n in earlier_versions.OLDER_FORMATS if n < MIN_ROLLBACK_FORMAT]
+
 
 @pytest.fixture
 def data(tmp_path: Path) -> Path:
-    """Return a data directory of commit 6742cc8."""
+    """Return a data directory in the oldest format that a rollback writes."""
     earlier_versions.unpack_old_data(tmp_path / "data")
     return tmp_path / "data"
 
@@ -72,8 +85,24 @@ def names(data: Path) -> set[str]:
 # The way there and back
 
 
-@pytest.mark.parametrize("schema", [SCHEMAS[0], *map(rotating, SCHEMAS[1:-1]), SCHEMAS[-1]])
-async def test_data_of_each_version_go_there_and_back(tmp_path: Path, schema: str) -> None:
+@pytest.mark.parametrize("schema", [TOO_OLD[0], *map(rotating, TOO_OLD[1:-1]), TOO_OLD[-1]])
+async def test_an_older_snapshot_is_only_a_backup(tmp_path: Path, schema: str) -> None:
+    data = earlier_versions.from_dump(tmp_path / "data", schema)
+    config, old = load_config(None, str(data)), content_hashes(data)
+    async with open_runtime(config):
+        pass
+    new, files = content_hashes(data), names(data)
+    assert new != old
+    advice = f"hearth admin restore {data}/upgrades/snapshot --data NEW"
+    assert advice in expect_error(rollback(data))
+    assert advice in check_versions(config)[1].text
+    assert (content_hashes(data), names(data)) == (new, files)
+    good(hearth("admin", "restore", data / "upgrades/snapshot", "--data", tmp_path / "other"))
+    assert content_hashes(tmp_path / "other") == old
+
+
+@pytest.mark.parametrize("schema", ROLLBACK_SCHEMAS)
+async def test_data_of_each_recent_version_go_there_and_back(tmp_path: Path, schema: str) -> None:
     data = earlier_versions.from_dump(tmp_path / "data", schema)
     config, old = load_config(None, str(data)), content_hashes(data)
     async with open_runtime(config):
@@ -163,17 +192,17 @@ def test_a_rollback_names_the_version_and_keeps_a_new_token(data: Path) -> None:
     assert (data / "version").read_text() == "0.0.9\n"
 
 
-def test_a_rollback_names_lost_choices_before_it_asks(tmp_path: Path) -> None:
-    data = earlier_versions.from_dump(tmp_path / "data", "0068_webhook_takeovers")
+def test_a_rollback_names_its_consequences_before_it_asks(tmp_path: Path) -> None:
+    data = earlier_versions.from_dump(tmp_path / "data", "0076_login_codes")
     good(upgrade(data))
     with closing(sqlite3.connect(data / "metadata.db")) as sql, sql:
-        sql.execute("INSERT INTO bridge_consents SELECT guild_id, user_id, 0, 1 FROM members")
+        sql.execute("DELETE FROM bans")
     new, files = content_hashes(data), names(data)
     question = expect_error(hearth_in_terminal("rollback", "--data", data, typed="n"))
-    assert "could not be carried over: bridge choices." in question.partition("[y/N]")[0]
+    assert "users who are banned again" in question.partition("[y/N]")[0]
     assert (content_hashes(data), names(data)) == (new, files)
     report = good(hearth_in_terminal("rollback", "--data", data, typed="y"))
-    assert "could not be carried over: bridge choices." in report
+    assert "users who are banned again" in report
 
 
 def stays_deleted(data: Path, **env: str) -> None:
@@ -204,7 +233,7 @@ def test_a_rollback_says_that_damage_has_cost_the_objections(data: Path) -> None
 
 
 def test_retention_rules_wait_again_after_a_rollback(tmp_path: Path) -> None:
-    data = earlier_versions.from_dump(tmp_path / "data", "0056_retention")
+    data = earlier_versions.from_dump(tmp_path / "data", "0076_login_codes")
     with closing(sqlite3.connect(data / "metadata.db")) as sql, sql:
         sql.execute("UPDATE retention_rules SET wait_ms = 0, interim = limits")
     code = earlier_versions.next_version(tmp_path / "next", "9.0.0", "CREATE TABLE next (id ID);")
@@ -223,13 +252,11 @@ def test_the_snapshot_is_a_backup(data: Path, tmp_path: Path) -> None:
 
 
 @pytest.mark.timeout(900)
-@pytest.mark.parametrize("data_format", variants(*earlier_versions.OLDER_FORMATS))
+@pytest.mark.parametrize("data_format", variants(*earlier_versions.ROLLBACK_FORMATS))
 async def test_the_earlier_program_opens_the_data_again(tmp_path: Path, data_format: int) -> None:
     old, new = Server(tmp_path / "data"), Server(tmp_path / "data")
     old.prefix = earlier_versions.check_out(earlier_versions.RELEASES[data_format])
-    is_text_only = data_format == earlier_versions.TEXT_ONLY_FORMAT
-    files = [] if is_text_only else FILES
-    lived = await earlier_versions.populate(old.start(), files)
+    lived = await earlier_versions.populate(old.start())
     old.kill()
     new.start().create_user("bob")
     new.stop()
@@ -248,15 +275,39 @@ async def test_the_earlier_program_opens_the_data_again(tmp_path: Path, data_for
                 assert done.returncode
                 copy.kill()
             else:
-                assert await history(copy, lived) == [*TEXTS, *files]
-                assert is_text_only or copy.admin_call("check_storage")["faults"] == []
+                assert await history(copy, lived) == [*TEXTS, *FILES]
+                assert copy.admin_call("check_storage")["faults"] == []
                 copy.create_user("bob", PASSWORD)
                 assert copy.stop() == 0
         if done.returncode == 0:
             break
     new = Server(copy.data).start()
-    assert await history(new, lived) == [*TEXTS, *files]
+    assert await history(new, lived) == [*TEXTS, *FILES]
     new.stop()
+
+
+@pytest.mark.timeout(300)
+@pytest.mark.parametrize("data_format", variants(*TOO_OLD_FORMATS))
+async def test_an_older_program_restores_its_snapshot(tmp_path: Path, data_format: int) -> None:
+    server, restored = Server(tmp_path / "data"), Server(tmp_path / "restored")
+    old = earlier_versions.check_out(earlier_versions.RELEASES[data_format])
+    server.prefix = restored.prefix = old
+    is_text_only = data_format == earlier_versions.TEXT_ONLY_FORMAT
+    files = [] if is_text_only else FILES
+    lived = await earlier_versions.populate(server.start(), files)
+    server.kill()
+    server.prefix = ()
+    assert await history(server.start(), lived) == [*TEXTS, *files]
+    updates = server.admin_call("show_server")["machine"]["updates"]
+    assert (updates["rollback_version"], updates["can_roll_back"]) == (None, False)
+    assert "cannot be rolled back" in updates["notes"][-1]
+    assert server.stop() == 0
+
+    program = *(() if is_text_only else old), sys.executable, "-m", "hearth"
+    args = "admin", "restore", server.data / "upgrades/snapshot", "--data", restored.data
+    await asyncio.to_thread(subprocess.run, [*program, *args], check=True)
+    assert await history(restored.start(), lived) == [*TEXTS, *files]
+    assert restored.stop() == 0
 
 
 # Kills
@@ -325,7 +376,7 @@ def test_kills_from_start_to_end_lose_nothing(data: Path, offset: int) -> None:
 
 @pytest.mark.soak
 @pytest.mark.timeout(0)
-@pytest.mark.parametrize("schema", SCHEMAS)
+@pytest.mark.parametrize("schema", ROLLBACK_SCHEMAS)
 def test_kills_at_random_times_lose_nothing(tmp_path: Path, schema: str) -> None:
     """Unlike steps, times also lie within the work of SQLite and LMDB."""
     seed = int(os.environ.get("HEARTH_SEED") or random.randrange(1 << 32))
@@ -406,7 +457,7 @@ def test_a_damaged_snapshot_replaces_nothing(data: Path, name: str) -> None:
 
 def test_a_failed_migration_leaves_nothing_to_roll_back(data: Path) -> None:
     with closing(sqlite3.connect(data / "metadata.db")) as sql:
-        sql.execute("CREATE TABLE devices (id)")
+        sql.execute("CREATE TABLE role_menus (id)")
     old = content_hashes(data)
     assert upgrade(data).returncode
     assert "has not been migrated" in expect_error(rollback(data))
@@ -483,7 +534,7 @@ def rows_of(address: str) -> dict[str, list[str]]:
 
 
 def test_postgresql_goes_there_and_back(tmp_path: Path) -> None:
-    schema, address = "0028_refusals", databases.server().create()
+    schema, address = "0076_login_codes", databases.server().create()
     data = earlier_versions.from_dump(tmp_path / "data", schema)
     engine = import_postgres()(address, "mine", new=True)
     with closing(engine.connect(write=True)) as connection:

@@ -42,6 +42,7 @@ from tests.support.integration.rollback import (
 from tests.support.services import cassandra, postgres
 from tests.support.services.s3 import S3Server
 from tests.support.sizes import size
+from tests.support.variants import variants
 
 pytestmark = [pytest.mark.timeout(1800)]
 
@@ -79,7 +80,7 @@ def log_hash(data: Path) -> str:
         return file.hash().hexdigest()
 
 
-async def test_one_machine_goes_there_and_back_whatever_step_is_killed(
+async def test_the_first_format_is_migrated_whatever_step_is_killed(
     tmp_path: Path, stack: ExitStack
 ) -> None:
     data, env = tmp_path / "data", {"HEARTH_STORAGE_MESSAGES": cassandra.reset_keyspace()}
@@ -96,6 +97,25 @@ async def test_one_machine_goes_there_and_back_whatever_step_is_killed(
     for step in count(1, 11):
         if upgrade(data, **env, **kill_at(step, data)).returncode != -signal.SIGKILL:
             break
+    assert log_hash(data / "upgrades/snapshot") == before
+    assert "cannot be rolled back" in expect_error(rollback(data, **env))
+    assert await history(server.start(), lived) == [*TEXTS, *FILES]
+    assert server.admin_call("check_storage")["faults"] == []
+    assert server.stop() == 0
+
+
+@pytest.mark.parametrize("data_format", variants(*reversed(earlier_versions.ROLLBACK_FORMATS)))
+async def test_one_machine_goes_there_and_back_whatever_step_is_killed(
+    tmp_path: Path, stack: ExitStack, data_format: int
+) -> None:
+    data, env = tmp_path / "data", {"HEARTH_STORAGE_MESSAGES": cassandra.reset_keyspace()}
+    older = earlier_versions.check_out(earlier_versions.RELEASES[data_format])
+    server = Server(data, **env)
+    stack.callback(end, server)
+    server.prefix = older
+    lived = await earlier_versions.populate(server.start())
+    server.kill()
+    server.prefix = ()
     bot = earlier_versions.bot_client(server.start(), lived)
     await bot.post(f"/channels/{lived['channel']}/messages", {"content": "later"})
     await bot.close()
@@ -104,13 +124,11 @@ async def test_one_machine_goes_there_and_back_whatever_step_is_killed(
     former = read_keyspace_id(data)
     assert kill_everywhere(data, (), env) > 2
     assert read_keyspace_id(data) != former
-    assert log_hash(data) == before
     assert "later" in (kept_in(data) / "messages.jsonl").read_text()
-    lose_copy(data)
-    server.prefix = oldest
+    server.prefix = older
     assert await history(server.start(), lived) == [*TEXTS, *FILES]
     server.kill()
-    server.prefix = ()  # This time, the migration reads a replica that the old version wrote.
+    server.prefix = ()
     assert await history(server.start(), lived) == [*TEXTS, *FILES]
     assert server.admin_call("check_storage")["faults"] == []
     assert server.stop() == 0
@@ -147,48 +165,46 @@ def run(data: Path, prefix: tuple[str, ...], env: dict[str, str]) -> Done:
     return Done(args, code, text, text)
 
 
-async def test_a_single_leader_cluster_survives_a_killed_migration_and_rolls_back(
-    tmp_path: Path, s3: S3Server, stack: ExitStack
-) -> None:
-    holder, other = nodes = await cluster(tmp_path, s3, count=2)
-    cassandra.allow_first_format()
-    older = earlier_versions.check_out(earlier_versions.RELEASES[50])
+async def start(prefix: tuple[str, ...], *nodes: Node) -> None:
+    for node in nodes:
+        node.prefix = prefix
+    await asyncio.gather(*(asyncio.to_thread(node.start) for node in nodes))
+    await wait_connected(nodes)
 
-    async def start(prefix: tuple[str, ...], *some: Node) -> None:
-        for item in some:
-            item.prefix = prefix
-        await asyncio.gather(*(asyncio.to_thread(item.start) for item in some))
-        await wait_connected(some)
 
-    async def stop() -> None:
-        await asyncio.gather(*(asyncio.to_thread(item.stop) for item in nodes))
+async def verify(nodes: list[Node], lived: dict[str, Any]) -> None:
+    """Check that the history and the search have what `populate` wrote, and nothing later."""
+    bot = earlier_versions.bot_client(nodes[0], lived)
 
     async def found(word: str) -> int:
         path = f"/guilds/{lived['guild']}/messages/search?content={word}"
         return (await retry_at_leader(bot, nodes, "GET", path)).get("total_results", -1)
 
-    async def verify() -> None:
-        async def is_indexed() -> bool:
-            return await found("three") == 1
+    async def is_indexed() -> bool:
+        return await found("three") == 1
 
-        for item in nodes:
-            assert await history(item, lived) == [*TEXTS, *FILES]
-        await poll_until(is_indexed)
-        assert await found("later") == 0
-        assert (await coordinator(nodes)).admin_call("check_storage")["faults"] == []
+    await wait_balanced(nodes)
+    for node in nodes:
+        assert await history(node, lived) == [*TEXTS, *FILES]
+    await poll_until(is_indexed)
+    assert await found("later") == 0
+    assert (await coordinator(nodes)).admin_call("check_storage")["faults"] == []
+    await bot.close()
 
-    for item in nodes:
-        stack.callback(kill, item)
-    await start(older, *nodes)
+
+async def test_a_single_leader_cluster_survives_a_killed_migration(
+    tmp_path: Path, s3: S3Server, stack: ExitStack
+) -> None:
+    holder, other = nodes = await cluster(tmp_path, s3, count=2)
+    cassandra.allow_first_format()
+    for node in nodes:
+        stack.callback(kill, node)
+    await start(earlier_versions.check_out(earlier_versions.RELEASES[50]), *nodes)
     leader = await coordinator(nodes)
     lived = await earlier_versions.populate(leader)
-    bot, messages = (
-        earlier_versions.bot_client(leader, lived),
-        f"/channels/{lived['channel']}/messages",
-    )
     await wait_until((other.data / "messages/data.mdb").exists)  # A standby makes its copy later.
-    for item in nodes:
-        kill(item)
+    for node in nodes:
+        kill(node)
     before = log_hash(leader.data)
 
     # The migration cannot finish without writing cursors.
@@ -204,21 +220,35 @@ async def test_a_single_leader_cluster_survives_a_killed_migration_and_rolls_bac
     lose_copy(other.data)
     await start((), other)
     await start((), holder)
-    await wait_balanced(nodes)
+    await verify(nodes, lived)
     assert f"hash={before}" in other.log.read_text()
-    assert not any((item.data / "messages").exists() for item in nodes)
-    await verify()
+    assert not any((node.data / "messages").exists() for node in nodes)
 
-    newest = (await retry_at_leader(bot, nodes, "GET", messages))[0]
-    await retry_at_leader(bot, nodes, "DELETE", f"{messages}/{newest['id']}")
+
+async def test_a_cluster_rolls_back(tmp_path: Path, s3: S3Server, stack: ExitStack) -> None:
+    holder, other = nodes = await cluster(tmp_path, s3, count=2)
+    older = earlier_versions.check_out(earlier_versions.LAST_RELEASE)
+    for node in nodes:
+        stack.callback(kill, node)
+    await start(older, *nodes)
+    await wait_balanced(nodes)
+    lived = await earlier_versions.populate(await coordinator(nodes))
+    await asyncio.gather(*(asyncio.to_thread(node.stop) for node in nodes))
+    await start((), holder)
+    await start((), other)
+    await verify(nodes, lived)
+
+    bot = earlier_versions.bot_client(other, lived)
     await asyncio.to_thread(holder.stop)
     assert "Stop Hearth on all machines" in expect_error(run(holder.data, (), holder.env))
+    messages = f"/channels/{lived['channel']}/messages"
     await retry_at_leader(bot, [other], "POST", messages, json={"content": "later"})
+    await bot.close()
     kill(other)
     assert "was made on node1" in expect_error(run(other.data, (), other.env))
     alone = {key: value for key, value in holder.env.items() if "_CLUSTER_" not in key}
     assert "belongs to a cluster" in expect_error(run(holder.data, (), alone))
-    assert "- messages: 1 new, 1 deleted" in good(run(holder.data, (), holder.env))
+    assert "- messages: 1 new" in good(run(holder.data, (), holder.env))
     assert "later" in (kept_in(holder.data) / "messages.jsonl").read_text()
     with pytest.raises(RuntimeError, match="belongs to another server"):
         await start(older, other)
@@ -227,12 +257,7 @@ async def test_a_single_leader_cluster_survives_a_killed_migration_and_rolls_bac
 
     await start(older, other)  # It leads, with what it reads from the keyspace.
     await start(older, holder)
-    await verify()
-    await stop()
-    assert log_hash(holder.data) == log_hash(other.data) == before
-    await start((), *nodes)
-    await verify()
-    await bot.close()
+    await verify(nodes, lived)
 
 
 async def test_the_next_version_leaves_a_running_server_alone_and_can_be_rolled_back(

@@ -366,7 +366,7 @@ def delete_all_rows(shared: "CassandraConnection") -> None:
 
 def allow_first_format() -> None:
     """Let an earlier version use the emptied keyspace. It creates tables only if there are few."""
-    from hearth.store.cassandra.legacy.schema import CREATE_CHANGES
+    from tests.support.services.first_keyspace import CREATE_CHANGES
 
     shared_connection().execute_ddl(CREATE_CHANGES)
 

@@ -27,7 +27,7 @@ from hearth.store.backups.choices import (
 from hearth.store.cassandra.bulk.log_file import LogFile
 from tests.contract.dumps import CURRENT_SCHEMA, read_dump
 from tests.contract.samples.entities import ANN, BOB, BOT, GUILD
-from tests.support.earlier_versions import OLDER_FORMATS
+from tests.support.earlier_versions import ROLLBACK_FORMATS
 from tests.support.paths import GOLDEN_FORMATS, GOLDEN_SCHEMAS
 
 KEPT = {
@@ -285,15 +285,13 @@ def test_a_deleted_account_gets_no_webhook_back(tmp_path: Path, change: str) -> 
     assert read_rows(tmp_path / "older")["webhooks"] == read_rows(tmp_path / "newer")["webhooks"]
 
 
-def test_a_version_without_aes_gcm_keeps_secrets_that_it_can_read(
-    restore: Restore, tmp_path: Path
-) -> None:
+def test_a_backup_from_before_aes_gcm_gets_newer_secrets(restore: Restore, tmp_path: Path) -> None:
     report = restore("UPDATE second_factors SET secret = x'01'", "0058_voice_remotes")
-    assert "could not be carried over: two-factor authentication" in report
-    assert b"\x01" not in {row[1] for row in read_rows(tmp_path / "older")["second_factors"]}
+    assert "Kept from the newer data: two-factor authentication" in report
+    assert {row[1] for row in read_rows(tmp_path / "older")["second_factors"]} == {b"\x01"}
 
 
-@pytest.mark.parametrize("data_format", OLDER_FORMATS[:3])
+@pytest.mark.parametrize("data_format", ROLLBACK_FORMATS)
 def test_a_rollback_keeps_or_names_every_choice(
     restore: Restore, tmp_path: Path, data_format: int
 ) -> None:
@@ -301,7 +299,7 @@ def test_a_rollback_keeps_or_names_every_choice(
     # Only an extra session is revoked, because a device ends with its session.
     session = f"INSERT INTO tokens (hash, user_id, created_at_ms) VALUES (x'02', {BOB}, 1)"
     change = ";".join(KEPT[label][0] for label in KEPT if label != "session revocations")
-    report = restore(change, dump.stem, before=session, is_rollback=True)
+    report = restore(change, dump.stem, before=session)
     kept = re.findall(r"Kept from the newer data: (.*?)\.", report)[0].split(", ")
     lost = "".join(re.findall(r"could not be carried over: (.*?)\.", report))
     assert lost == ", ".join(find_unsupported(readonly_uri(tmp_path / "older")))
@@ -315,16 +313,6 @@ def test_a_rollback_keeps_or_names_every_choice(
     }
 
 
-@pytest.mark.parametrize("is_rollback", [False, True])
-def test_a_recovery_key_is_kept_only_for_a_version_that_can_void_it(
-    restore: Restore, tmp_path: Path, is_rollback: bool
-) -> None:
-    report = restore(KEPT["recovery keys"][0], "0073_spare_rows", is_rollback=is_rollback)
-    assert ("carried over: recovery keys" in report) == is_rollback
-    kinds = {kind for _, kind, *_ in read_rows(tmp_path / "older")["links"]}
-    assert ("recovery" in kinds) != is_rollback
-
-
 @pytest.mark.parametrize("enabled", [0, 1])
 def test_a_lost_opt_out_makes_the_next_bridge_ask(
     restore: Restore, tmp_path: Path, enabled: int
@@ -336,7 +324,7 @@ def test_a_lost_opt_out_makes_the_next_bridge_ask(
 
 def test_an_unused_feature_is_no_loss(restore: Restore) -> None:
     change = "DELETE FROM bridge_consents; DELETE FROM bridged_channels"
-    assert "carried over" not in restore(change, "0068_webhook_takeovers", is_rollback=True)
+    assert "carried over" not in restore(change, "0068_webhook_takeovers")
 
 
 def test_a_wiped_table_is_no_choice(restore: Restore, tmp_path: Path) -> None:

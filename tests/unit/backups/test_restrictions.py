@@ -18,6 +18,7 @@ from hearth.store.backups.restrictions import RESTRICTIONS_NOT_KEPT, keep_restri
 from hearth.store.repair.metadata.policies import NOBODY
 from tests.contract.dumps import CURRENT_SCHEMA, DUMPS, read_dump
 from tests.contract.samples.entities import ANN, BOB, BOT, GUILD
+from tests.support.earlier_versions import ROLLBACK_SCHEMAS
 
 KEY = bytes(32)
 TEXT, THREAD, ROLE = 1002, 930, 7
@@ -499,8 +500,10 @@ def test_damaged_settings_close_registration(restore: Restore, tmp_path: Path) -
     assert read_settings(tmp_path) == {"registration.mode": "closed"}
 
 
-@pytest.mark.parametrize("is_rollback", [False, True])
-@pytest.mark.parametrize("schema", [name for name in DUMPS if name >= "0004"][::4])
+@pytest.mark.parametrize(
+    ("schema", "is_rollback"),
+    [(name, False) for name in DUMPS[1::4]] + [(name, True) for name in ROLLBACK_SCHEMAS],
+)
 def test_an_earlier_version_keeps_a_ban(
     restore: Restore, tmp_path: Path, schema: str, is_rollback: bool
 ) -> None:

@@ -73,7 +73,7 @@ def drop_change_log(connection: CassandraConnection, timestamp: int) -> None:
     with suppress(StorageUnavailableError):
         connection.execute_ddl("ALTER TABLE {}.changes WITH allow_auto_snapshot = false")
     connection.execute_ddl("DROP TABLE IF EXISTS {}.changes")
-    # A timestamp from the clock would outrank the counters that a rollback writes.
+    # A timestamp from the clock would outrank the counters that the first format writes.
     delete = "DELETE FROM {}.server USING TIMESTAMP ? WHERE name IN ('settled', 'oldest')"
     connection.all(delete, (timestamp,))
     set_values(connection, lease=None)

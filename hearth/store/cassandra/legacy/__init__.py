@@ -1,1 +1,1 @@
-"""The first keyspace format, which upgrades read and rollbacks write."""
+"""The first keyspace format, which upgrades read."""

@@ -26,11 +26,6 @@ from hearth.store.cassandra.bulk.requests import write_each
 from hearth.store.cassandra.connection import CassandraConnection
 from hearth.store.cassandra.session import Statement
 
-CREATE_CHANGES = (
-    "CREATE TABLE IF NOT EXISTS {}.changes (part bigint, n bigint, at bigint, changes blob,"
-    " journal bigint, PRIMARY KEY (part, n))"
-)
-
 LOCAL_TABLES = (
     b"messages",
     b"journal",
@@ -94,13 +89,7 @@ Changes = Mapping[tuple[int, bytes], bytes | None]
 _VERSION = b"\x01"
 
 _key = struct.Struct(">QQ")
-_encode = msgspec.msgpack.Encoder().encode
 _decode = msgspec.msgpack.Decoder(list[tuple[int, bytes, bytes | None]]).decode
-
-
-def encode_changes(changes: Changes) -> bytes:
-    """Return the changes of a transaction as they are stored."""
-    return _VERSION + _encode([(table, key, value) for (table, key), value in changes.items()])
 
 
 def decode_changes(stored: bytes) -> Changes:

@@ -1,4 +1,4 @@
-"""Writes a log file into a keyspace in the first format, for a rollback."""
+"""Writes a keyspace in the first format, for the tests of its migration."""
 
 from collections.abc import Iterable, Iterator
 from pathlib import Path
@@ -6,19 +6,15 @@ from pathlib import Path
 import lmdb
 import msgspec
 
-from hearth.store.cassandra.bulk.content import ContentHash, digest
 from hearth.store.cassandra.bulk.log_file import BATCH_BYTES, BATCH_MESSAGES
 from hearth.store.cassandra.bulk.ownership import (
-    empty_keyspace,
-    get_load_token,
     open_state,
-    release_keyspace,
+    set_values,
 )
 from hearth.store.cassandra.connection import SCHEMA_TIMEOUT_S, CassandraConnection
 from hearth.store.cassandra.fencing import begin_epoch
 from hearth.store.cassandra.legacy.replica import open_replica
 from hearth.store.cassandra.legacy.schema import (
-    CREATE_CHANGES,
     INSERT_CHANGES,
     ITEMS,
     JOURNAL,
@@ -29,27 +25,30 @@ from hearth.store.cassandra.legacy.schema import (
     Changes,
     ReplicaPosition,
     changes_partition,
-    encode_changes,
-    scan_items,
     write_changes,
 )
 from hearth.store.cassandra.tables import EPOCH_BITS
 
+CREATE_CHANGES = (
+    "CREATE TABLE IF NOT EXISTS {}.changes (part bigint, n bigint, at bigint, changes blob,"
+    " journal bigint, PRIMARY KEY (part, n))"
+)
+
 _SET_SETTLED = "INSERT INTO {}.server (name, value) VALUES ('settled', ?) USING TIMESTAMP ?"
 
 
-def refill_keyspace(
+def encode_changes(changes: Changes) -> bytes:
+    """Return the changes of a transaction as they are stored."""
+    rows = [(table, key, value) for (table, key), value in changes.items()]
+    return b"\1" + msgspec.msgpack.encode(rows)
+
+
+def fill_keyspace(
     connection: CassandraConnection, path: Path, id: str, map_size_bytes: int
 ) -> None:
-    """Fill and verify a released keyspace, and make the log in `path` its replica.
-
-    The caller then stores `id` in the keyspace. Raises `StorageOpenError`.
-    """
-    token = get_load_token(open_state(connection))
+    """Fill an empty keyspace, and make the log in `path` its replica."""
+    open_state(connection)
     at = begin_epoch(connection, 1) << EPOCH_BITS
-    if token not in ("", id):
-        empty_keyspace(connection, at)
-    release_keyspace(connection, id)
     connection.execute_ddl(CREATE_CHANGES)
     with open_replica(path, map_size_bytes) as env:
         for changes in _batches(env, ITEMS):
@@ -62,11 +61,11 @@ def refill_keyspace(
             row = changes_partition(n), n, at + n, encode_changes(changes), position.journal
             connection.all(INSERT_CHANGES, (*row, at + n), timeout_s=SCHEMA_TIMEOUT_S)
         connection.all(_SET_SETTLED, (str(position.n), position.at))
-        _hash(_batches(env, ITEMS)).verify(_hash(scan_items(connection)))
         meta, recent = env.open_db(b"meta"), env.open_db(b"recent")
         with env.begin(write=True) as txn:
             txn.put(POSITION_KEY, msgspec.msgpack.encode(position), db=meta)
             txn.drop(recent, delete=False)  # Its row numbers mean something else now.
+    set_values(connection, id=id)
 
 
 def _batches(env: lmdb.Environment, tables: Iterable[int]) -> Iterator[Changes]:
@@ -81,11 +80,3 @@ def _batches(env: lmdb.Environment, tables: Iterable[int]) -> Iterator[Changes]:
                     batch, size = {}, 0
         if batch:
             yield batch
-
-
-def _hash(batches: Iterable[Changes]) -> ContentHash:
-    total = ContentHash()
-    for batch in batches:
-        for (table, key), value in batch.items():
-            total.add_message(int.from_bytes(key[:8]), digest(table, key, value))
-    return total
