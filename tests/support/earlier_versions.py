@@ -31,6 +31,7 @@ from hearth.store.backups.carry_over import (
 from hearth.store.files.marker import write_marker
 from hearth.store.sql.migrate import load_migrations, migrate
 from hearth.store.sql.sqlite import SqliteEngine
+from hearth.store.upgrades.metadata import table_names
 from tests.contract.dumps import DUMPS, read_dump
 from tests.support.harness import PASSWORD, Client, Server
 from tests.support.paths import GOLDEN_FORMATS, GOLDEN_SCHEMAS, ROOT, SITECUSTOMIZE_DIR
@@ -96,6 +97,8 @@ def from_dump(data: Path, schema: str) -> Path:
     (data / "messages").mkdir(parents=True)
     with closing(sqlite3.connect(data / "metadata.db")) as sql:
         sql.executescript(f"PRAGMA synchronous = OFF; {read_dump(schema)}")
+        if "stored_settings" in table_names(sql):  # No key decrypts the sample.
+            sql.executescript("DELETE FROM stored_settings")
     # A rollback takes these steps too, and then changes no row.
     newer = Path(shutil.copy(data / "metadata.db", data / "newer.db"))
     for step in carry_refresh_tokens, postpone_retention, unpublish_channels:

@@ -166,21 +166,22 @@ CHOICES = (
 
 
 class Replaced(NamedTuple):
-    """A column that is cleared if its value has changed. `cleanup` first deletes what it names."""
+    """A column that is cleared if its value has changed. `cleanup` selects rows to delete first."""
 
     label: str
     table: str
     column: str
+    cleanup_table: str
     cleanup: str
 
 
 def _image(table: str, column: str, owner: str, path: str) -> Replaced:
     """Return the rule for a user's image. Its replacement is lost like all newer uploads."""
     cleanup = (
-        f"DELETE FROM main.assets WHERE path LIKE '{path}'"
+        f"path LIKE '{path}'"
         f" AND (user_id, coalesce(guild_id, 0), hash) IN (SELECT {owner}, {column} FROM {{rows}})"
     )
-    return Replaced("removals of avatars and banners", table, column, cleanup)
+    return Replaced("removals of avatars and banners", table, column, "assets", cleanup)
 
 
 REPLACED = (
@@ -192,7 +193,8 @@ REPLACED = (
         "invite revocations",
         "guilds",
         "vanity_code",
-        "DELETE FROM main.vanity_addresses WHERE guild_id IN (SELECT id FROM {rows})",
+        "vanity_addresses",
+        "guild_id IN (SELECT id FROM {rows})",
     ),
 )
 
@@ -448,7 +450,9 @@ def _clear_replaced(sql: sqlite3.Connection, kept: list[str], lost: list[str]) -
         )
         try:
             with sql:
-                sql.execute(each.cleanup.format(rows=f"main.{each.table} WHERE {where}"))
+                if _columns(sql, "main", each.cleanup_table):
+                    named = each.cleanup.format(rows=f"main.{each.table} WHERE {where}")
+                    sql.execute(f"DELETE FROM main.{each.cleanup_table} WHERE {named}")
                 change = f"UPDATE main.{each.table} SET {each.column} = NULL WHERE {where}"
                 if sql.execute(change).rowcount:
                     kept.append(each.label)

@@ -25,7 +25,7 @@ from hearth.store.backups.choices import (
     record_gap,
 )
 from hearth.store.cassandra.bulk.log_file import LogFile
-from tests.contract.dumps import CURRENT_SCHEMA, read_dump
+from tests.contract.dumps import CURRENT_SCHEMA, DUMPS, read_dump
 from tests.contract.samples.entities import ANN, BOB, BOT, GUILD
 from tests.support.earlier_versions import ROLLBACK_FORMATS
 from tests.support.paths import GOLDEN_FORMATS, GOLDEN_SCHEMAS
@@ -283,6 +283,11 @@ def test_a_deleted_account_gets_no_webhook_back(tmp_path: Path, change: str) -> 
             )
     assert carry_deletions(readonly_uri(tmp_path / "newer"), tmp_path / "older", bytes(32)) == 1
     assert read_rows(tmp_path / "older")["webhooks"] == read_rows(tmp_path / "newer")["webhooks"]
+
+
+@pytest.mark.parametrize("schema", DUMPS)
+def test_a_backup_of_each_format_takes_newer_choices(restore: Restore, schema: str) -> None:
+    assert "come from the backup" not in restore("UPDATE users SET avatar = NULL", schema)
 
 
 def test_a_backup_from_before_aes_gcm_gets_newer_secrets(restore: Restore, tmp_path: Path) -> None:
