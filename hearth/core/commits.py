@@ -492,12 +492,12 @@ def encode_commit(commit: Commit) -> bytes:
     """Encode a commit for other processes."""
     save, delete, events = commit.save, commit.delete, commit.events
     if len(events) == 1 and type(signal := events[0]) is VoiceRemoteSignal:
-        # An unknown type makes older workers reload their caches, and a held key would send two per
+        # An unknown type makes 0.2.0 reload their caches, and a held key would send two per
         # second. They see an empty settings update instead.
         events = [UserSettingsUpdate(signal.user, {}, signal)]
     parts = [(get_wire_name(type(x)), _encode(x)) for x in (*save, *delete, *events)]
     fields = commit.aggregate_id, commit.epoch, commit.version, len(save), len(delete), parts
-    # Older workers on the same machine expect six fields. Only clusters have the seventh.
+    # Workers of 0.2.0 on the same machine expect six fields. Only clusters have the seventh.
     return _encode(fields if commit.members is None else (*fields, _encode(commit.members)))
 
 

@@ -89,7 +89,7 @@ async def recover_user(scope: OperatorScope, body: AccountRecoveryForm) -> Recov
     """
     params = {"user_id": await _begin_recovery(scope, "recover_user", body.user)}
     ended = await dispatch(scope.runtime, remove_ways_in, SYSTEM, params, body.remove)
-    return await _finish_recovery(scope, params["user_id"], ended or [])
+    return await _finish_recovery(scope, params["user_id"], ended)
 
 
 # On a crash: the effect is that of a lost response.
@@ -127,10 +127,10 @@ async def _finish_recovery(
 
 
 @operation(lock="call")
-async def remove_ways_in(scope: SystemUserScope, body: LoginRemovalForm) -> list[ReviewItem] | None:
+async def remove_ways_in(scope: SystemUserScope, body: LoginRemovalForm) -> list[ReviewItem]:
     """Remove login methods and end all sessions. Removing them all also secures the account.
 
-    Return what has ended. An older leader returns nothing.
+    Return what has ended.
     """
     trigger = Trigger.RECOVERY
     trusts_signup = True

@@ -70,10 +70,9 @@ def backup(operator: AdminClient, directory: Path, previous: Path | None) -> Non
     ]
     if result["bucket"]:
         lines.insert(1, f"The files stay in {result['bucket']}. The backup only lists them.")
-    # A server of an earlier version omits these fields.
-    lines += _describe_stores(result.get("damaged_stores", ()), result.get("missing_messages", 0))
+    lines += _describe_stores(result["damaged_stores"], result["missing_messages"])
     operator.show(result, *lines)
-    if result.get("is_damaged"):
+    if result["is_damaged"]:
         raise click.ClickException(DAMAGED_BACKUP)
 
 

@@ -30,9 +30,8 @@ class BackupRequest(Struct, frozen=True, kw_only=True):
     due_at: float | None
     uplink_descriptor: int = -1
     """The inherited file of the server's `SharedUplink`."""
-    stamp_history: dict[int, int] = {}
-    stamp_value: int = 0
-    """0 if the request comes from an earlier version, which is still running."""
+    stamp_history: dict[int, int]
+    stamp_value: int
     may_prune: bool = True
     estimated_wall: float | None = None
     """The server's time, if it ignores the system clock."""

@@ -187,7 +187,7 @@ class BackupRepository:
         *,
         used: bool,
         force: bool,
-    ) -> Stamp | None:
+    ) -> Stamp:
         """Become the repository's only writer, which fences off a run in any other process.
 
         `used` means that this server has backed up here before. `force` overrides every check but
@@ -216,7 +216,7 @@ class BackupRepository:
                     TAKEOVER_REMEDIES["backups_missing"],
                 )
         previous = None if claim is None or force else claim.stamp
-        stamp = next_stamp(previous, stamp_value) if stamp_value else None
+        stamp = next_stamp(previous, stamp_value)
         self._claim = RepositoryClaim(server, marks, secrets.token_hex(16), stamp)
         await self.write(_CLAIM_KEY, msgspec.json.encode(self._claim))
         return stamp

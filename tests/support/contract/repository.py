@@ -81,6 +81,7 @@ class BackupEnv:
             meanwhile()
 
         wishes = {"used": False, "take_over": False, "test": False, "due_at": None, **more}
+        wishes |= {"stamp_history": {1: 1}, "stamp_value": 1}
         order = BackupRequest(
             settings=self.settings, storage=self.storage, data=self.data, marks=self.marks, **wishes
         )

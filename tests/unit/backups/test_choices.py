@@ -149,7 +149,7 @@ def restore(tmp_path: Path) -> Restore:
     log = tmp_path / "data.mdb"
     log.write_bytes(gzip.decompress((GOLDEN_FORMATS / "log-6742cc8.mdb.gz").read_bytes()))
 
-    def run(change: str, schema: str = CURRENT_SCHEMA, before: str = "", **options: bool) -> str:
+    def run(change: str, schema: str = CURRENT_SCHEMA, before: str = "") -> str:
         for name, dump, script in (("older", schema, before), ("newer", CURRENT_SCHEMA, change)):
             with closing(sqlite3.connect(tmp_path / name)) as sql:
                 text = read_dump(dump)
@@ -158,7 +158,7 @@ def restore(tmp_path: Path) -> Restore:
                     f" UPDATE links SET expires_at_ms = 1 << 50; PRAGMA foreign_keys = ON; {script}"
                 )
         newer = [readonly_uri(tmp_path / "newer")]
-        return " ".join(keep_choices(tmp_path / "older", log, newer, **options))
+        return " ".join(keep_choices(tmp_path / "older", log, newer))
 
     return run
 

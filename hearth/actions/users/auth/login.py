@@ -228,8 +228,6 @@ async def _redeem_mfa_ticket(runtime: Runtime, ticket: str) -> tuple[User, First
     if payload is None:
         raise ApiError(INVALID_MFA_TICKET)
     user_id, expires_at, undelete, first_text = payload.decode().split()
-    if ":" not in first_text:  # An earlier version has issued it, without the login method.
-        first_text += ":password:0"
     fingerprint, method, method_id = first_text.split(":")
     credential = await runtime.metadata.credential(int(user_id))
     users = await runtime.metadata.users([int(user_id)])

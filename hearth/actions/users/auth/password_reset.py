@@ -213,7 +213,7 @@ async def reset_password(scope: PublicScope, body: ResetPasswordForm) -> ResetOb
     await runtime.counters.reset_failures(("name", user.username, None))
     await reenable_account(runtime, user_id)
     token = await issue_token(runtime, user, method, scope, is_local=is_local)
-    return replace(result or ResetObject(), token=token)
+    return replace(result, token=token)
 
 
 async def _is_unopened(runtime: Runtime, user_id: int) -> bool:
@@ -255,10 +255,10 @@ async def _needs_code(runtime: Runtime, user_id: int, link: OneTimeLink) -> bool
 
 
 @operation(lock="call")
-async def set_password(scope: SystemUserScope, body: NewPassword) -> ResetObject | None:
+async def set_password(scope: SystemUserScope, body: NewPassword) -> ResetObject:
     """Use a reset link and store the new password. The aggregate's lock lets one request win.
 
-    Return what has ended. An older leader returns nothing.
+    Return what has ended.
     """
     runtime, user_id = scope.runtime, scope.aggregate.id
     link = await runtime.metadata.one_time_link(body.link)
@@ -278,10 +278,10 @@ async def set_password(scope: SystemUserScope, body: NewPassword) -> ResetObject
 
 
 @operation(lock="call")
-async def take_account_back(scope: SystemUserScope, body: NewPassword) -> ResetObject | None:
+async def take_account_back(scope: SystemUserScope, body: NewPassword) -> ResetObject:
     """Restore a replaced address, and secure the account with a new password.
 
-    Return what has ended. An older leader returns nothing.
+    Return what has ended.
     """
     runtime, user_id = scope.runtime, scope.aggregate.id
     former = await runtime.metadata.former_address(body.link)
