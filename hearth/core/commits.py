@@ -22,7 +22,7 @@ from hearth.core.community.models import (
     VanityUrl,
     WelcomeSettings,
 )
-from hearth.core.community.role_menus import RoleMenu
+from hearth.core.community.role_menus.models import RoleMenu
 from hearth.core.community.scheduled_events.models import Attendance, ScheduledEvent
 from hearth.core.community.templates import Template
 from hearth.core.empty import EMPTY

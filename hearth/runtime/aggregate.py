@@ -152,7 +152,7 @@ class Aggregate:
 
     @property
     def kept_until(self) -> dict[int, float]:
-        """When each temporary channel may be deleted if it is empty, created lazily."""
+        """When each voice room may be deleted if it is empty, created lazily."""
         if self._kept_until is None:
             self._kept_until = {}
         return self._kept_until

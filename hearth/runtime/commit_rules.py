@@ -10,12 +10,12 @@ from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.events import AuditLogEntryCreate, ChannelUpdate
 from hearth.core.guilds.members import Member
 from hearth.core.oauth.integrations import Integration
-from hearth.core.voice.temporary_channels import derive_temporary_channels, with_moderated_fields
+from hearth.core.voice.voice_rooms import derive_voice_rooms, with_moderated_fields
 from hearth.runtime.admissions import greeting_steps
 from hearth.runtime.change import Change
 from hearth.runtime.follow_ups import run_after
 from hearth.runtime.moderation.offboarding import offboard
-from hearth.runtime.moderation.role_offers import give_auto_role_on_release, stale_reaction_steps
+from hearth.runtime.moderation.role_menus import give_auto_role_on_release, stale_reaction_steps
 from hearth.runtime.moderation.undo import record_commit
 from hearth.runtime.outbox import Step
 from hearth.runtime.runtime import Runtime
@@ -74,9 +74,7 @@ async def _update_voice_rooms(runtime: Runtime, change: Change) -> None:
     before = change.aggregate.snapshot
     if before is None or before.guild is None:
         return
-    rooms = {
-        room.id: room for room in derive_temporary_channels(before, change.save, change.removed)
-    }
+    rooms = {room.id: room for room in derive_voice_rooms(before, change.save, change.removed)}
     if rooms:
         save = [each for each in change.save if not (type(each) is Channel and each.id in rooms)]
         events = [
@@ -86,7 +84,7 @@ async def _update_voice_rooms(runtime: Runtime, change: Change) -> None:
         change.save = [*save, *rooms.values()]
         change.events = [*events, *map(ChannelUpdate, changed)]
     if any(type(each) is Channel and each.temporary for each in change.save):
-        change.on_stored.append(runtime.voice.temporary_channel_saved.set)
+        change.on_stored.append(runtime.voice.voice_room_saved.set)
 
 
 async def _recheck_bots(runtime: Runtime, change: Change) -> None:

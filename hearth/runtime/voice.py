@@ -30,8 +30,8 @@ from hearth.core.voice.events import (
 from hearth.core.voice.models import Call, StageInstance, VoiceChannel, VoiceState
 from hearth.core.voice.permissions import VoiceTicket, reconcile_state
 from hearth.core.voice.placement import room_node_id
-from hearth.core.voice.temporary_channels import EMPTY_GRACE_S, RECONNECT_GRACE_S
 from hearth.core.voice.tokens import sign_token
+from hearth.core.voice.voice_rooms import EMPTY_GRACE_S, RECONNECT_GRACE_S
 from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.runtime import Runtime
 
@@ -59,7 +59,7 @@ def apply_voice_changes(
     assert snapshot is not None
     for change in changes:
         _remember(runtime, snapshot, change, by_moderator=by_moderator, is_lost=is_lost)
-        _keep_temporary_channel(runtime, aggregate, change, is_lost=is_lost)
+        _keep_voice_room(runtime, aggregate, change, is_lost=is_lost)
     states = dict(snapshot.voice_states)
     save: list[Entity] = []
     delete: list[Entity] = []
@@ -127,10 +127,10 @@ def _remember(
         runtime.voice.departures.record_join(after)
 
 
-def _keep_temporary_channel(
+def _keep_voice_room(
     runtime: Runtime, aggregate: Aggregate, change: VoiceStateChange, *, is_lost: bool
 ) -> None:
-    """Give a user who leaves a temporary channel time to return."""
+    """Give a user who leaves a voice room time to return."""
     before, after = change
     if before is None or (after is not None and after.channel_id == before.channel_id):
         return

@@ -45,7 +45,7 @@ from hearth.actions.users.auth.tickets import prune_spent_tickets
 from hearth.actions.users.lost_events import prune_stream_positions
 from hearth.actions.users.mentions import trim_mentions
 from hearth.actions.users.presence import remove_temporary_members
-from hearth.actions.voice.temporary_channels import delete_abandoned_channels
+from hearth.actions.voice.voice_rooms import delete_abandoned_channels
 from hearth.actions.webhooks import crossposts
 from hearth.actions.webhooks.feeds import polling as feeds
 from hearth.config import Config
@@ -123,7 +123,7 @@ LOG_JOBS = (
     Job("scheduled-events", _PARTITIONS, events.advance_events, events.POLL_INTERVAL_S,
         delay_s=events.POLL_INTERVAL_S),
     Job("temporary-channels", _PARTITIONS, delete_abandoned_channels, HOUR_S,
-        wakeup=lambda runtime: runtime.voice.temporary_channel_saved),
+        wakeup=lambda runtime: runtime.voice.voice_room_saved),
     Job("feeds", _PARTITIONS, feeds.check_due_feeds, feeds.POLL_INTERVAL_S,
         wakeup=lambda runtime: runtime.feeds.wakeup),
     Job("expiry", _PARTITIONS, expiry.maintain_actions, expiry.EXPIRY_INTERVAL_S),

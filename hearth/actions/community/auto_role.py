@@ -1,19 +1,19 @@
-"""Choosing the role that every new member gets. `runtime/moderation/role_offers.py` gives it."""
+"""Choosing the role that every new member gets. `runtime/moderation/role_menus.py` gives it."""
 
 from msgspec.structs import replace
 
-from hearth.core.community.role_menus import AutoRole, AutoRoleObject, AutoRolePut
-from hearth.core.community.role_offers import (
+from hearth.core.community.role_menus.assignable import (
     find_role_problem,
     role_form_problem,
     self_assignable_roles,
 )
+from hearth.core.community.role_menus.models import AutoRole, AutoRoleObject, AutoRolePut
 from hearth.core.errors import invalid_form
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.operations import operation
 from hearth.core.patch import FieldChange
 from hearth.core.permissions import P
-from hearth.runtime.moderation.role_offers import find_offer_problems
+from hearth.runtime.moderation.role_menus import find_offer_problems
 from hearth.runtime.scopes import AuditDraft, GuildScope
 
 PATH = "/guilds/{guild_id}/auto-role"

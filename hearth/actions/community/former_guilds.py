@@ -152,7 +152,7 @@ async def announce_guild(scope: GuildScope) -> None:
     runtime.outbox.wakeup.set()
     runtime.claims.wakeup.set()
     runtime.feeds.wakeup.set()
-    runtime.voice.temporary_channel_saved.set()
+    runtime.voice.voice_room_saved.set()
 
 
 @operation(lock="call")

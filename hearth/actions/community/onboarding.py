@@ -26,7 +26,7 @@ from hearth.core.community.onboarding import (
     PromptForm,
     onboarding_object,
 )
-from hearth.core.community.role_offers import (
+from hearth.core.community.role_menus.assignable import (
     find_role_problem,
     role_form_problem,
     self_assignable_roles,

@@ -13,15 +13,20 @@ from hearth.actions.messages.render import (
     require_message,
     try_fetch_message,
 )
-from hearth.actions.messages.role_picks import seed_reactions
+from hearth.actions.messages.role_menus import seed_reactions
 from hearth.core.bots.components.forms import ComponentEmoji
-from hearth.core.community.role_buttons import (
+from hearth.core.community.role_menus.assignable import (
+    find_role_problem,
+    role_form_problem,
+    self_assignable_roles,
+)
+from hearth.core.community.role_menus.buttons import (
     can_show_buttons,
     has_buttons,
     with_buttons,
     without_buttons,
 )
-from hearth.core.community.role_menus import (
+from hearth.core.community.role_menus.models import (
     MAX_LABEL_LENGTH,
     MAX_ROLE_MENUS,
     MenuOption,
@@ -30,11 +35,6 @@ from hearth.core.community.role_menus import (
     RoleMenu,
     RoleMenuObject,
     RoleMenuPut,
-)
-from hearth.core.community.role_offers import (
-    find_role_problem,
-    role_form_problem,
-    self_assignable_roles,
 )
 from hearth.core.errors import (
     MAX_REACTIONS,
@@ -61,7 +61,7 @@ from hearth.core.operations import operation
 from hearth.core.patch import FieldChange
 from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
-from hearth.runtime.moderation.role_offers import find_offer_problems
+from hearth.runtime.moderation.role_menus import find_offer_problems
 from hearth.runtime.outbox import Step
 from hearth.runtime.scopes import AuditDraft, ChannelScope, GuildScope, MessageScope
 

@@ -309,7 +309,7 @@ def synced_channels(snapshot: Snapshot, category: Channel) -> list[Channel]:
     """Return the channels of a category that have the same overwrites as the category.
 
     Their order does not matter, nor do empty ones. (Reference, "Permission syncing".)
-    Temporary channels follow their category in another way.
+    Voice rooms follow their category in another way.
     """
     if category.type != ChannelType.GUILD_CATEGORY:
         return []

@@ -41,7 +41,7 @@ from hearth.core.patch import FieldChange, diff_fields
 from hearth.core.permissions import ALL_PERMISSIONS, DEFAULT_PERMISSIONS, P
 from hearth.core.rate_limits import Rate
 from hearth.core.validation import FormProblem
-from hearth.core.voice.temporary_channels import is_lobby
+from hearth.core.voice.voice_rooms import is_lobby
 from hearth.runtime.refetch import refetch
 from hearth.runtime.scopes import AuditDraft, GuildScope, UserScope
 

@@ -19,7 +19,7 @@ from hearth.core.ids import clock_shift_ms, created_ms
 from hearth.core.outbox import OutboxEntry
 from hearth.core.serialization import parse_timestamp
 from hearth.runtime.follow_ups import follow_up
-from hearth.runtime.moderation.role_offers import with_auto_role
+from hearth.runtime.moderation.role_menus import with_auto_role
 from hearth.runtime.outbox import Step
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildScope, Scope

@@ -42,7 +42,7 @@ from hearth.core.operations import SYSTEM, Handler, operation_of
 from hearth.core.operator.exports import ExportProgress
 from hearth.core.serialization import decode_query, encode, timestamp
 from hearth.core.users.models import user_object
-from hearth.core.voice.temporary_channels import without_temporary_channels
+from hearth.core.voice.voice_rooms import without_voice_rooms
 from hearth.runtime.disk_space import file_reserve_bytes
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
@@ -123,7 +123,7 @@ class _ExportWriter:
         snapshot = (await self._runtime.load_aggregate(self._guild_id, members=members)).snapshot
         if snapshot is None:
             raise ApiError(UNKNOWN_GUILD)
-        return without_temporary_channels(snapshot)
+        return without_voice_rooms(snapshot)
 
     async def _write_lines(self, name: str, values: Sequence[Struct]) -> None:
         lines = b"".join(encode(to_export_json(value)) + b"\n" for value in values)

@@ -20,7 +20,7 @@ from hearth.actions.threads.update import thread_audit
 from hearth.core.backups.restrictions import KeptRestriction, Removal, from_columns, with_columns
 from hearth.core.bots.commands.events import CommandIndexUpdate
 from hearth.core.commits import Entity
-from hearth.core.community.role_menus import RoleMenu
+from hearth.core.community.role_menus.models import RoleMenu
 from hearth.core.errors import UNAUTHORIZED, ApiError
 from hearth.core.events.base import Event
 from hearth.core.guilds.audit_log import AuditAction

@@ -40,7 +40,7 @@ from hearth.core.permissions import P, has_message_access, resolve_permissions
 from hearth.core.rate_limits import Rate
 from hearth.core.text.message_parts import authored_text
 from hearth.core.users.models import UserObject, user_object
-from hearth.core.voice.temporary_channels import without_lock
+from hearth.core.voice.voice_rooms import without_lock
 from hearth.runtime.follow_ups import follow_up
 from hearth.runtime.moderation.age_gate import has_restricted_content
 from hearth.runtime.outbox import Step

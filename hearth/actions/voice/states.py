@@ -13,7 +13,7 @@ from hearth.actions.voice.rejoin import (
     removal_receipt,
     require_not_removed,
 )
-from hearth.actions.voice.temporary_channels import (
+from hearth.actions.voice.voice_rooms import (
     add_guest,
     find_or_plan_channel,
     open_own_channel,
@@ -58,7 +58,7 @@ from hearth.core.voice.permissions import (
     is_let_in,
     is_suppressed,
 )
-from hearth.core.voice.temporary_channels import is_lobby
+from hearth.core.voice.voice_rooms import is_lobby
 from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import AuditDraft, ChannelScope, GuildScope

@@ -31,7 +31,7 @@ from hearth.core.guilds.public_access import is_open_to_everyone
 from hearth.core.guilds.roles import Role, RoleColorsObject
 from hearth.core.guilds.settings import template_values
 from hearth.core.permissions import P, role_rank
-from hearth.core.voice.temporary_channels import without_temporary_channels
+from hearth.core.voice.voice_rooms import without_voice_rooms
 
 _FALLBACK_CHANNEL_TYPES: Mapping[int, int] = {
     ChannelType.GUILD_ANNOUNCEMENT: ChannelType.GUILD_TEXT,
@@ -43,7 +43,7 @@ _FALLBACK_CHANNEL_TYPES: Mapping[int, int] = {
 
 def serialize_guild(snapshot: Snapshot, is_visible: Callable[[Channel], bool]) -> TemplateGuild:
     """Return a guild without users, bots, images, or channels that `is_visible` rejects."""
-    snapshot = without_temporary_channels(snapshot)
+    snapshot = without_voice_rooms(snapshot)
     guild = snapshot.required_guild
     roles = [item for item in snapshot.roles.values() if not item.managed]
     roles.sort(key=lambda item: (item.id != guild.id, role_rank(item)))

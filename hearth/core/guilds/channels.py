@@ -120,7 +120,7 @@ class ChannelBridge(Struct, frozen=True, gc=False):
 
 
 class Temporary(Struct, frozen=True, gc=False, kw_only=True):
-    """The state of a temporary channel. See `core/voice/temporary_channels.py`."""
+    """The state of a voice room. See `core/voice/voice_rooms.py`."""
 
     lobby_id: int
     creator_id: int | None
@@ -232,7 +232,7 @@ class ChannelArchiveObject(Struct, gc=False):
     invite: bool
 
 
-class TemporaryChannelObject(Struct, gc=False, kw_only=True):
+class VoiceRoomObject(Struct, gc=False, kw_only=True):
     """A voice room's origin, and who may join it while it is locked."""
 
     lobby_id: str
@@ -282,7 +282,7 @@ class ChannelObject(Struct, gc=False, kw_only=True):
     """True if messages here and in public threads also go to Discord."""
     creates_rooms: bool | UnsetType = UNSET
     """True if a user who joins this voice channel gets a voice room instead."""
-    temporary: TemporaryChannelObject | UnsetType = UNSET
+    temporary: VoiceRoomObject | UnsetType = UNSET
     """Present in a voice room, which is deleted with its messages once it is empty."""
 
 
@@ -326,7 +326,7 @@ def channel_object(
     if channel.creates_rooms and kind == ChannelType.GUILD_VOICE:
         rendered.creates_rooms = True
     if state := channel.temporary:
-        rendered.temporary = TemporaryChannelObject(
+        rendered.temporary = VoiceRoomObject(
             lobby_id=str(state.lobby_id),
             creator_id=None if state.creator_id is None else str(state.creator_id),
             locked=state.locked,

@@ -6,7 +6,7 @@ from typing import Annotated
 from msgspec import UNSET, Meta, Struct, UnsetType
 from msgspec.structs import replace
 
-from hearth.core.community.role_menus import AutoRole, RoleMenu
+from hearth.core.community.role_menus.models import AutoRole, RoleMenu
 from hearth.core.community.scheduled_events.models import ScheduledEvent
 from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.members import Hold, Member

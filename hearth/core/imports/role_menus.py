@@ -6,7 +6,7 @@ is untrusted, and the original may have been paused.
 
 from collections.abc import Iterable
 
-from hearth.core.community.role_menus import (
+from hearth.core.community.role_menus.models import (
     MAX_LABEL_LENGTH,
     MAX_MENU_OPTIONS,
     MAX_ROLE_MENUS,

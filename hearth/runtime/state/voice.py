@@ -29,7 +29,7 @@ class VoiceServices:
         self.remote_statuses = RemoteStatusCache()
         """The call statuses of users that this process leads."""
         self.departures = DepartureLog()
-        self.temporary_channel_saved = asyncio.Event()
+        self.voice_room_saved = asyncio.Event()
 
     def end_unadopted(self, aggregate_id: int, matches: Callable[[VoiceState], bool]) -> None:
         """End matching voice states of the previous leader that have yet to arrive here."""

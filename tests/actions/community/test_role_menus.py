@@ -6,9 +6,9 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from hearth.actions.messages.role_picks import RolePick, pick_menu_role
+from hearth.actions.messages.role_menus import RoleMenuPick, pick_menu_role
 from hearth.core import errors
-from hearth.core.community.role_offers import self_assignable_roles
+from hearth.core.community.role_menus.assignable import self_assignable_roles
 from hearth.core.operations import Principal
 from hearth.core.permissions import P
 from hearth.runtime.dispatch import dispatch
@@ -412,7 +412,7 @@ async def test_a_pick_that_waited_for_the_lock_checks_the_menu_again(app: AppHar
     await menu.save(options=[{"role_id": menu.red}])
     bob = Principal(kind="user", user_id=BOB)
     for role_id in (menu.blue, menu.red):
-        pick = RolePick(role_id, is_wanted=True)
+        pick = RoleMenuPick(role_id, is_wanted=True)
         with pytest.raises(errors.ApiError) as caught:
             await dispatch(app.entry, pick_menu_role, bob, menu.at, pick)
         assert caught.value.error is errors.ROLE_UNAVAILABLE

@@ -16,7 +16,7 @@ from hearth.actions.operator.kept_restrictions import (
 from hearth.core.backups.restrictions import KINDS, KeptRestriction
 from hearth.core.bots.commands.models import CommandOverwrite, CommandPermissions
 from hearth.core.community.models import WelcomeSettings
-from hearth.core.community.role_menus import RoleMenu
+from hearth.core.community.role_menus.models import RoleMenu
 from hearth.core.errors import UNAUTHORIZED
 from hearth.core.guilds.ownership import OwnerAction
 from hearth.core.oauth.integrations import Integration

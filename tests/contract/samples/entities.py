@@ -18,7 +18,7 @@ from hearth.core.bots.commands.models import (
 from hearth.core.bots.interactions.models import EphemeralMessage, Interaction
 from hearth.core.bots.request_log import RequestLog, RequestLogEntry
 from hearth.core.community.archive.models import ArchiveConsent
-from hearth.core.community.role_menus import AutoRole
+from hearth.core.community.role_menus.models import AutoRole
 from hearth.core.guilds.audit_log import AuditEntry
 from hearth.core.guilds.bans import Ban, BanSweep
 from hearth.core.guilds.channels import Channel, ChannelBridge, Overwrite, Temporary

@@ -15,7 +15,7 @@ from hearth.core.community.models import (
     VanityUrl,
     WelcomeSettings,
 )
-from hearth.core.community.role_menus import MenuOption, RoleMenu
+from hearth.core.community.role_menus.models import MenuOption, RoleMenu
 from hearth.core.messages.reactions import ReactionEmoji
 from hearth.store.metadata import SqlMetadataStore
 

@@ -20,8 +20,8 @@ from tests.support.variants import variants
 pytestmark = [pytest.mark.timeout(300)]
 
 SHORT_WAITS = {
-    "hearth.actions.voice.temporary_channels.RECONNECT_GRACE_S": 1.0,
-    "hearth.actions.voice.temporary_channels.POLL_INTERVAL_S": 0.1,
+    "hearth.actions.voice.voice_rooms.RECONNECT_GRACE_S": 1.0,
+    "hearth.actions.voice.voice_rooms.POLL_INTERVAL_S": 0.1,
     "hearth.actions.webhooks.feeds.polling.CHECK_INTERVAL_S": 0.0,
     "hearth.runtime.voice.RECONNECT_GRACE_S": 1.0,
 }

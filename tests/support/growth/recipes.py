@@ -72,7 +72,7 @@ async def enforce_rule(days: int, tenant: Tenant) -> int:
 
 async def abandoned_channel(tenant: Tenant) -> int:
     """Create a voice room, and leave it. Its grace period is over."""
-    channel_id = await tenant.id("temporary_channel")
+    channel_id = await tenant.id("voice_room")
     aggregate = await tenant.app.leader.load_aggregate(await tenant.id("guild"))
     (creator_id,) = aggregate.snapshot.voice_states
     await tenant.call("request_voice_state", {"channel_id": None}, by=str(creator_id), **IN_GUILD)

@@ -16,7 +16,7 @@ UNTRIED = {
     r"|users.mentions \w+ MAX_PAGES": "It paces or batches work.",
     r".* _?MAX_(ATTEMPTS|ERRORS|CONFLICTS|DRAIN_ROUNDS)": "It ends a retry loop.",
     r"users.auth.sso_removals .*": "No request reaches it. `test_sso_removals.py` does.",
-    r"voice.temporary_channels .*": "`test_temporary_channels.py` tries it, with its refusal.",
+    r"voice.voice_rooms .*": "`test_voice_rooms.py` tries it, with its refusal.",
     r"community.greetings .* MAX_NAMED_MEMBERS": "It shortens a list, and rejects nothing.",
     r"operator.sso_checks .*": "It paces a job, or shortens its alert.",
     r".* MAX_(PROBLEMS|DETAILS|FINDINGS|ROOMS|STAGES|SAMPLE_MEMBERS|WIDGET_MEMBERS|LISTED_RESETS"
@@ -32,7 +32,7 @@ UNTRIED = {
     r"imports.bridge.service .* MAX_ONE_WAY_CHANNELS": "It paces work, and rejects nothing.",
     r"imports.bridge.follower add_tags MAX_TAGS": "It truncates a copy, which no request runs.",
     r".* _build_options MAX_LABEL_LENGTH": "It shortens a role's name for its button.",
-    r"messages.role_picks .*": "Saving the menu has checked that its reactions fit.",
+    r"messages.role_menus .*": "Saving the menu has checked that its reactions fit.",
     r"imports.feeds .*": "It truncates an import, which no single request runs.",
     r"webhooks.feeds.reader \w+ MAX_FEED_BYTES": "It cuts a download, and rejects nothing.",
     r".* MAX_CLOCK_RATE": "It is a speed, which the expiry clock's own tests check.",

@@ -189,7 +189,7 @@ async def answered(tenant: Tenant) -> Any:
 
 
 @recipe
-async def temporary_channel(tenant: Tenant) -> int:
+async def voice_room(tenant: Tenant) -> int:
     lobby = await tenant.call("create_guild_channel", {"type": 2, "creates_rooms": True})
     id = await tenant.recipes["member"](tenant)
     await tenant.call("request_voice_state", {"channel_id": lobby["id"]}, by=str(id), **IN_GUILD)

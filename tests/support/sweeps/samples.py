@@ -272,7 +272,7 @@ add("(get|delete)_guild_scheduled_event")
 # Without a channel to check, only the guild's ID protects an event.
 add("(get|update|delete)_guild_scheduled_event", guild_scheduled_event_id="{external_event}")
 add("update_voice_channel_status", channel_id="{voice}")
-add("update_temporary_channel", {"locked": True}, channel_id="{temporary_channel}")
+add("update_temporary_channel", {"locked": True}, channel_id="{voice_room}")
 add("get_self_voice_state", given="connected")
 add("update_self_voice_state", {"channel_id": "{stage}"}, given="on_stage")
 add("get_voice_state", user_id="{listener}")

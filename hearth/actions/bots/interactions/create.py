@@ -19,9 +19,9 @@ from hearth.actions.bots.interactions.payloads import (
     resolved_object,
     serialize_message_for_bot,
 )
-from hearth.actions.bots.interactions.role_buttons import (
-    is_role_button,
-    press_role_button,
+from hearth.actions.bots.interactions.role_menus import (
+    is_role_menu_button,
+    press_role_menu_button,
     sets_role,
 )
 from hearth.actions.bots.interactions.timeouts import add_pending
@@ -147,8 +147,8 @@ async def start_interaction(scope: MessageScope, body: AnyInteractionRequest) ->
     """Validate an interaction in its channel's aggregate, and send it to the bot."""
     runtime = scope.runtime
     require_unlocked(scope)
-    if isinstance(body, ComponentRequest) and await is_role_button(scope, body):
-        await press_role_button(scope, body)
+    if isinstance(body, ComponentRequest) and await is_role_menu_button(scope, body):
+        await press_role_menu_button(scope, body)
         return
     application = await _get_available_application(scope, body.application_id)
     match body:

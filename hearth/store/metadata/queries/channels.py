@@ -70,8 +70,8 @@ class ChannelQueries(BaseQueries):
             return await self._ids("id", source, aggregate_id, aggregate_id)
         return await self._ids("id", "FROM channels ORDER BY id")
 
-    async def guilds_with_temporary_channels(self, partitions: PartitionFilter = None) -> list[int]:
-        """Return the guilds that have temporary channels, ascending."""
+    async def guilds_with_voice_rooms(self, partitions: PartitionFilter = None) -> list[int]:
+        """Return the guilds that have voice rooms, ascending."""
         source = (
             f"FROM channels WHERE temporary IS NOT NULL AND NOT {IS_DELETED}"
             f" AND {in_partitions('guild_id', partitions)} GROUP BY guild_id ORDER BY guild_id"

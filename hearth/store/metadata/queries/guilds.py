@@ -6,7 +6,7 @@ from typing import TypeVar
 
 from msgspec import Struct
 
-from hearth.core.community.role_menus import RoleMenu
+from hearth.core.community.role_menus.models import RoleMenu
 from hearth.core.community.scheduled_events.models import ACTIVE, ScheduledEvent
 from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.member_table import MemberTable

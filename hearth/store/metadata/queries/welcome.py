@@ -8,7 +8,7 @@ from hearth.core.community.models import (
     VanityUrl,
     WelcomeSettings,
 )
-from hearth.core.community.role_menus import RoleMenu
+from hearth.core.community.role_menus.models import RoleMenu
 from hearth.core.ids import MAX_ID
 from hearth.store.metadata.base import IN_LIVE_GUILD, BaseQueries
 from hearth.store.metadata.tables import Table

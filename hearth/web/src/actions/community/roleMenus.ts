@@ -41,7 +41,7 @@ export function saveAutoRole(guildId: Id, roleId: Id | null): Promise<AutoRoleOb
 }
 
 /** Pick or drop a role. The request names the state that the user wants, so a retry can't undo it. */
-export async function pressRoleButton(message: Message, customId: string | undefined, on: boolean): Promise<void> {
+export async function pressRoleMenuButton(message: Message, customId: string | undefined, on: boolean): Promise<void> {
   const body = {
     type: InteractionType.COMPONENT,
     application_id: message.application_id ?? message.author.id,

@@ -162,7 +162,7 @@ export type ChannelChoice = { id: string; name: string };
 
 export type ChannelCreateForm = { type?: 0 | 2 | 4 | 5 | 13 | 15 | 16 | null; position?: number | null; topic?: string | null; nsfw?: boolean | null; rate_limit_per_user?: number | null; bitrate?: number | null; user_limit?: number | null; parent_id?: string | number | null; permission_overwrites?: Array<OverwriteRequest> | null; rtc_region?: string | null; video_quality_mode?: 1 | 2 | null; default_auto_archive_duration?: 60 | 1440 | 4320 | 10080 | null; default_thread_rate_limit_per_user?: number | null; available_tags?: Array<TagRequest> | null; default_reaction_emoji?: EmojiChoice | null; default_sort_order?: 0 | 1 | null; default_forum_layout?: 0 | 1 | 2 | null; default_tag_setting?: "match_some" | "match_all" | null; flags?: string | number | null; link_previews?: boolean | null; voice_encryption?: "off" | "preferred" | "required" | null; creates_rooms?: boolean | null; name: string };
 
-export type ChannelObject = { id: string; type: number; guild_id: string; name: string; position: number; parent_id: string | null; permission_overwrites: Array<OverwriteObject>; nsfw: boolean; flags: number; topic?: string | null; last_message_id?: string | null; last_pin_timestamp?: string | null; rate_limit_per_user?: number; default_auto_archive_duration?: number; default_thread_rate_limit_per_user?: number; bitrate?: number; user_limit?: number; rtc_region?: string | null; video_quality_mode?: number; available_tags?: Array<TagObject>; default_reaction_emoji?: EmojiChoiceObject | null; default_sort_order?: number | null; default_tag_setting?: "match_some" | "match_all"; default_forum_layout?: number; member_list_id?: string; link_previews?: boolean; voice_encryption?: "off" | "required"; archive?: ChannelArchiveObject; bridged?: boolean; creates_rooms?: boolean; temporary?: TemporaryChannelObject };
+export type ChannelObject = { id: string; type: number; guild_id: string; name: string; position: number; parent_id: string | null; permission_overwrites: Array<OverwriteObject>; nsfw: boolean; flags: number; topic?: string | null; last_message_id?: string | null; last_pin_timestamp?: string | null; rate_limit_per_user?: number; default_auto_archive_duration?: number; default_thread_rate_limit_per_user?: number; bitrate?: number; user_limit?: number; rtc_region?: string | null; video_quality_mode?: number; available_tags?: Array<TagObject>; default_reaction_emoji?: EmojiChoiceObject | null; default_sort_order?: number | null; default_tag_setting?: "match_some" | "match_all"; default_forum_layout?: number; member_list_id?: string; link_previews?: boolean; voice_encryption?: "off" | "required"; archive?: ChannelArchiveObject; bridged?: boolean; creates_rooms?: boolean; temporary?: VoiceRoomObject };
 
 export type ChannelOverrideObject = { channel_id: string; message_notifications: number; muted: boolean; mute_config: MuteConfig | null; collapsed: boolean; flags: number };
 
@@ -1102,9 +1102,9 @@ export type TemplateTag = { id: number; name: string; emoji_name: string | null;
 
 export type TemplateUse = { name: string; icon?: string | null };
 
-export type TemporaryChannelObject = { lobby_id: string; creator_id: string | null; locked: boolean; guest_ids: Array<string>; moderated_fields: Array<string> };
+export type VoiceRoomObject = { lobby_id: string; creator_id: string | null; locked: boolean; guest_ids: Array<string>; moderated_fields: Array<string> };
 
-export type TemporaryChannelPatch = { name?: string; user_limit?: number; locked?: boolean; guest_ids?: Array<string | number> };
+export type VoiceRoomPatch = { name?: string; user_limit?: number; locked?: boolean; guest_ids?: Array<string | number> };
 
 export type TextDisplay = { id?: number | null; content: string; type: 10 };
 

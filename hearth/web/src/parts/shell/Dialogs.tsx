@@ -41,7 +41,7 @@ import { Access } from "../moderation/members/Access.tsx";
 import { ViewAs } from "../moderation/members/ViewAs.tsx";
 
 const EditChannelStatus = lazy(() => import("../voice/EditChannelStatus.tsx"));
-const EditTemporaryChannel = lazy(() => import("../voice/EditTemporaryChannel.tsx"));
+const EditVoiceRoom = lazy(() => import("../voice/EditVoiceRoom.tsx"));
 const StageTopic = lazy(() => import("../voice/StageTopic.tsx"));
 const Soundboard = lazy(() => import("../voice/soundboard/Soundboard.tsx"));
 
@@ -79,7 +79,7 @@ export default function Dialogs(): JSX.Element {
         <Match when={of("access")} keyed>{(asked) => <Access {...asked} onClose={closeDialog} />}</Match>
         <Match when={of("viewAs")} keyed>{(asked) => <ViewAs {...asked} onClose={closeDialog} />}</Match>
         <Match when={of("claim")} keyed>{(asked) => <OldMessages {...asked} onClose={closeDialog} />}</Match>
-        <Match when={of("voiceRoom")} keyed>{(asked) => <EditTemporaryChannel {...asked} onClose={closeDialog} />}</Match>
+        <Match when={of("voiceRoom")} keyed>{(asked) => <EditVoiceRoom {...asked} onClose={closeDialog} />}</Match>
         <Match when={of("channelStatus")} keyed>{(asked) => <EditChannelStatus {...asked} onClose={closeDialog} />}</Match>
         <Match when={of("attachments")} keyed>{(asked) => <EditAttachments {...asked} onClose={closeDialog} />}</Match>
         <Match when={of("stage")}>{(asked) => <StageTopic channelId={asked().channelId} onClose={closeDialog} />}</Match>

@@ -12,7 +12,7 @@ import styles from "./Components.module.css";
 import { MessageButton, MessageSelect } from "./Controls.tsx";
 import { FileDisplay, Gallery, Thumbnail } from "./Media.tsx";
 import { OverflowMenu } from "./OverflowMenu.tsx";
-import { offeredRole, RoleButton } from "./RoleButton.tsx";
+import { offeredRole, RoleMenuButton } from "./RoleMenuButton.tsx";
 
 export default function Components(props: { message: Message }): JSX.Element {
   return (
@@ -69,7 +69,7 @@ function shown(any: Accessor<Kind.Component>, place: { message: Message }): JSX.
           when={offeredRole(as<Kind.Button>(), place.message)}
           fallback={<MessageButton button={as<Kind.Button>()} message={place.message} />}
         >
-          {(role) => <RoleButton button={as<Kind.Button>()} role={role()} message={place.message} />}
+          {(role) => <RoleMenuButton button={as<Kind.Button>()} role={role()} message={place.message} />}
         </Show>
       );
     case 9:

@@ -11,7 +11,7 @@ from hearth.core.bots.components.serialization import (
     walk_stored,
 )
 from hearth.core.bots.components.validation import MAX_ROWS
-from hearth.core.community.role_menus import MenuOption, RoleMenu
+from hearth.core.community.role_menus.models import MenuOption, RoleMenu
 from hearth.core.messages.models import Message, MessageFlag
 from hearth.core.serialization import encode
 
@@ -31,7 +31,7 @@ def with_buttons(message: Message, menu: RoleMenu) -> bytes:
 
     They replace the controls that are disabled, as those of an imported message are.
     """
-    kept = _without(_decode(message), lambda item: _is_role_button(item) or _is_dead(item))
+    kept = _without(_decode(message), lambda item: _is_role_menu_button(item) or _is_dead(item))
     ids = count(max((item["id"] for _, item in walk_stored(kept)), default=0) + 1)
     for start in range(0, len(menu.options), BUTTONS_PER_ROW):
         options = menu.options[start : start + BUTTONS_PER_ROW]
@@ -44,7 +44,7 @@ def with_buttons(message: Message, menu: RoleMenu) -> bytes:
 def without_buttons(message: Message) -> bytes | None:
     """Return a message's components without those of a menu."""
     before = _decode(message)
-    kept = _without(before, _is_role_button)
+    kept = _without(before, _is_role_menu_button)
     if kept == before:
         return message.components
     if kept:
@@ -91,7 +91,7 @@ def _decode(message: Message) -> list[Json]:
     return decode_components(message.components) if message.components else []
 
 
-def _is_role_button(item: Json) -> bool:
+def _is_role_menu_button(item: Json) -> bool:
     return item.get("custom_id", "").startswith(BUTTON_PREFIX)
 
 

@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from hearth.actions.messages.automod import screen_profile
 from hearth.actions.messages.render import load_message
-from hearth.core.community.role_menus import ChangedRoles, RoleMenu
+from hearth.core.community.role_menus.models import ChangedRoles, RoleMenu
 from hearth.core.errors import ROLE_UNAVAILABLE, ApiError
 from hearth.core.guilds.events import GuildMemberUpdate
 from hearth.core.messages.events import ReactionAdd, ReactionRemove
@@ -31,20 +31,20 @@ from hearth.core.operations import operation
 from hearth.core.rate_limits import Rate
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.moderation.read_only import sanction_error
-from hearth.runtime.moderation.role_offers import find_offer_problems, reaction_sync_step
+from hearth.runtime.moderation.role_menus import find_offer_problems, reaction_sync_step
 from hearth.runtime.scopes import ChannelScope, MessageScope
 
 _NOTHING_TO_DO = EntryExistsError | EntryNotFoundError | EntryLimitError
 
 
-class RolePick(Struct):
+class RoleMenuPick(Struct):
     """A role in a menu, and whether the caller wants it. None toggles it."""
 
     role_id: int
     is_wanted: bool | None
 
 
-async def pick_role(scope: ChannelScope, message_id: int, pick: RolePick) -> None:
+async def pick_role(scope: ChannelScope, message_id: int, pick: RoleMenuPick) -> None:
     """Make a pick for the caller, under the guild's lock."""
     params = {"channel_id": scope.channel.id, "message_id": message_id}
     await dispatch(scope.runtime, pick_menu_role, scope.caller, params, pick)
@@ -59,7 +59,7 @@ async def pick_by_reaction(
         return False
     if not is_wanted and not await _can_drop(scope, menu, role_id):
         return False  # Everyone may take back a reaction, even if the role must stay.
-    await pick_role(scope, menu.id, RolePick(role_id, is_wanted))
+    await pick_role(scope, menu.id, RoleMenuPick(role_id, is_wanted))
     return True
 
 
@@ -71,7 +71,7 @@ async def _can_drop(scope: ChannelScope, menu: RoleMenu, role_id: int) -> bool:
 
 
 @operation(lock="call", rate=Rate(30, per=10))
-async def pick_menu_role(scope: MessageScope, message_id: int, body: RolePick) -> None:
+async def pick_menu_role(scope: MessageScope, message_id: int, body: RoleMenuPick) -> None:
     """Give the caller a role from a menu, or take it away."""
     member = scope.require_human()
     await load_message(scope, message_id)

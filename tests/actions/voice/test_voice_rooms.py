@@ -7,9 +7,9 @@ from typing import Any
 import pytest
 
 from hearth.actions.imports.export_writer import write_guild_export
-from hearth.actions.voice import temporary_channels
+from hearth.actions.voice import voice_rooms
 from hearth.actions.voice.participants import leave_voice
-from hearth.actions.voice.temporary_channels import delete_abandoned_channels
+from hearth.actions.voice.voice_rooms import delete_abandoned_channels
 from hearth.core.errors import (
     INVALID_FORM,
     MAX_VOICE_ROOMS,
@@ -26,7 +26,7 @@ from hearth.core.operator.exports import ExportProgress
 from hearth.core.permissions import P, resolve_permissions
 from hearth.core.serialization import timestamp
 from hearth.core.users.models import User
-from hearth.core.voice.temporary_channels import EMPTY_GRACE_S, RECONNECT_GRACE_S
+from hearth.core.voice.voice_rooms import EMPTY_GRACE_S, RECONNECT_GRACE_S
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.maintenance import PURGE_TASK
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, MODS, AppHarness
@@ -373,7 +373,7 @@ async def test_a_private_lobby_leaks_no_room(app: AppHarness) -> None:
 async def test_rooms_are_limited(
     app: AppHarness, monkeypatch: pytest.MonkeyPatch, limit: str, value: int, expected: object
 ) -> None:
-    monkeypatch.setattr(temporary_channels, limit, value)
+    monkeypatch.setattr(voice_rooms, limit, value)
     category = await channel(app, type=4)
     *lobbies, last = [await channel(app, creates_rooms=True, parent_id=category) for _ in range(3)]
     rooms = [await enter(app, BOB, lobby) for lobby in lobbies]
@@ -394,7 +394,7 @@ async def test_an_empty_room_closes_but_its_chat_can_come_back(app: AppHarness) 
     await add_dan(app, bot=True)
     await mods(app, P.MODERATE_MEMBERS)
     _, room = await bobs_room(app)
-    assert app.leader.voice.temporary_channel_saved.is_set()
+    assert app.leader.voice.voice_room_saved.is_set()
     await enter(app, DAN, room)
     await app.call("create_webhook", ANN, {"name": "hook"}, channel_id=room)
     await app.call(UPDATE, BOB, {"name": "Rude", "locked": True}, channel_id=room)

@@ -1,9 +1,9 @@
 // A role menu's button, which shows whether the user has its role.
 import { createSignal, type JSX, Show } from "solid-js";
-import { pressRoleButton } from "../../../actions/community/roleMenus.ts";
+import { pressRoleMenuButton } from "../../../actions/community/roleMenus.ts";
 import type { Message, Role } from "../../../core/api/types.ts";
 import type { Button } from "../../../core/bots/components.ts";
-import { roleOfButton } from "../../../core/community/roleButtons.ts";
+import { roleOfButton } from "../../../core/community/roleMenuButtons.ts";
 import { channels } from "../../../store/guilds/channels.ts";
 import { memberOf, roles } from "../../../store/guilds/guilds.ts";
 import { myId } from "../../../store/users/session.ts";
@@ -19,13 +19,13 @@ export function offeredRole(button: Button, message: Message): Role | undefined 
   return roles[guildOf(message) ?? ""]?.[roleOfButton(button) ?? ""];
 }
 
-export function RoleButton(props: { button: Button; role: Role; message: Message }): JSX.Element {
+export function RoleMenuButton(props: { button: Button; role: Role; message: Message }): JSX.Element {
   const [busy, setBusy] = createSignal(false);
   const hasRole = () => memberOf(guildOf(props.message), myId())?.roles.includes(props.role.id) ?? false;
   const press = async () => {
     if (busy()) return;
     setBusy(true);
-    await attempt(() => pressRoleButton(props.message, props.button.custom_id, !hasRole()));
+    await attempt(() => pressRoleMenuButton(props.message, props.button.custom_id, !hasRole()));
     setBusy(false);
   };
   return (

@@ -1,4 +1,4 @@
-"""The permissions of temporary channels, which the UI calls voice rooms.
+"""The permissions of voice rooms, which the API calls temporary channels.
 
 Joining a *lobby*, a voice channel with `creates_rooms`, creates one. Its overwrites are ordinary
 ones, but every commit derives them anew from the lobby, the category, the lock and manual edits.
@@ -30,7 +30,7 @@ from hearth.core.serialization import Snowflake
 T = TypeVar("T")
 
 EMPTY_GRACE_S = 15.0
-"""How long a temporary channel waits for somebody who has hung up."""
+"""How long a voice room waits for somebody who has hung up."""
 
 RECONNECT_GRACE_S = 120.0
 """How long it waits after a lost connection, a restart or a failover."""
@@ -47,14 +47,14 @@ INHERITED_SETTINGS = (
     "video_quality_mode",
     "rtc_region",
 )
-"""A temporary channel gets these from its lobby, also when they change there."""
+"""A voice room gets these from its lobby, also when they change there."""
 
 _ACCESS = P.VIEW_CHANNEL | P.CONNECT | P.READ_MESSAGE_HISTORY
 
 _Overwrites = dict[int, Overwrite]
 
 
-class TemporaryChannelPatch(Struct, kw_only=True):
+class VoiceRoomPatch(Struct, kw_only=True):
     """Request body for update_temporary_channel."""
 
     name: ChannelName | UnsetType = UNSET
@@ -70,7 +70,7 @@ def is_lobby(channel: Channel) -> bool:
     return channel.creates_rooms and channel.type == ChannelType.GUILD_VOICE
 
 
-def new_temporary_channel(
+def new_voice_room(
     snapshot: Snapshot, lobby: Channel, channel_id: int, name: str, creator_id: int
 ) -> Channel:
     """Return an unlocked channel. It shares the lobby's position, so it is listed below it."""
@@ -88,20 +88,20 @@ def new_temporary_channel(
     return _with_derived_overwrites(snapshot, channel)
 
 
-def without_temporary_channels(snapshot: Snapshot) -> Snapshot:
+def without_voice_rooms(snapshot: Snapshot) -> Snapshot:
     """Return a copy for an export or a template."""
     channels = {id: each for id, each in snapshot.channels.items() if each.temporary is None}
     return replace(snapshot, channels=channels)
 
 
 def without_lock(snapshot: Snapshot, channel: Channel, state: Temporary) -> Channel:
-    """Return a temporary channel as it would be if it were unlocked."""
+    """Return a voice room as it would be if it were unlocked."""
     unlocked = replace(channel, temporary=replace(state, locked=False))
     return _with_derived_overwrites(snapshot, unlocked)
 
 
 def with_moderated_fields(before: Snapshot, entity: T, user_id: int) -> T | Channel:
-    """Remember which settings of a temporary channel anybody but its creator changes."""
+    """Remember which settings of a voice room anybody but its creator changes."""
     if type(entity) is not Channel or (new := entity.temporary) is None:
         return entity
     previous = before.channels.get(entity.id)
@@ -117,10 +117,10 @@ def with_moderated_fields(before: Snapshot, entity: T, user_id: int) -> T | Chan
     return replace(entity, temporary=replace(new, moderated_fields=tuple(sorted(fields))))
 
 
-def derive_temporary_channels(
+def derive_voice_rooms(
     before: Snapshot, save: Sequence[object], delete: Sequence[object]
 ) -> list[Channel]:
-    """Return the temporary channels that a commit saves or affects, as they must be afterward."""
+    """Return the voice rooms that a commit saves or affects, as they must be afterward."""
     touched = _touched_ids(before, [*save, *delete])
     if not touched:
         return []

@@ -13,8 +13,8 @@ from hearth.core.bots.components.serialization import (
     walk_stored,
 )
 from hearth.core.bots.components.validation import component_problems
-from hearth.core.community.role_buttons import can_show_buttons, with_buttons, without_buttons
-from hearth.core.community.role_menus import MenuOption, RoleMenu
+from hearth.core.community.role_menus.buttons import can_show_buttons, with_buttons, without_buttons
+from hearth.core.community.role_menus.models import MenuOption, RoleMenu
 from hearth.core.messages.models import Message, MessageFlag
 
 LINK = {"type": 2, "style": 5, "label": "Site", "url": "http://localhost/"}

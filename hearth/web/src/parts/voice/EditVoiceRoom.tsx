@@ -1,6 +1,6 @@
 // The settings of a voice room: its name, its user limit, its lock and its guests.
 import { createEffect, createSignal, For, type JSX, Show } from "solid-js";
-import { changeTemporaryChannel } from "../../actions/voice/temporaryChannels.ts";
+import { changeVoiceRoom } from "../../actions/voice/voiceRooms.ts";
 import type { Id } from "../../core/api/types.ts";
 import { channelSettings } from "../../i18n/channelSettings.ts";
 import { dialogs } from "../../i18n/dialogs.ts";
@@ -15,9 +15,9 @@ import { Switch, TextField } from "../../ui/Field.tsx";
 import { sending } from "../../ui/sending.ts";
 import { MemberField } from "../guilds/MemberField.tsx";
 import { Face } from "../users/Face.tsx";
-import styles from "./EditTemporaryChannel.module.css";
+import styles from "./EditVoiceRoom.module.css";
 
-export default function EditTemporaryChannel(props: { channelId: Id; onClose: () => void }): JSX.Element {
+export default function EditVoiceRoom(props: { channelId: Id; onClose: () => void }): JSX.Element {
   const { channelId, onClose } = props;
   const channel = () => channels[channelId];
   const guildId = channel()?.guild_id ?? "";
@@ -43,7 +43,7 @@ export default function EditTemporaryChannel(props: { channelId: Id; onClose: ()
     // Locking again would let in the callers who were just removed from the list.
     const lock = locked() === channel()?.temporary?.locked ? undefined : locked();
     const change = { name: name()?.trim(), user_limit: userLimit, locked: lock, guest_ids: editedGuests() };
-    await changeTemporaryChannel(channelId, change);
+    await changeVoiceRoom(channelId, change);
     onClose();
   });
   createEffect(() => {

@@ -1,4 +1,4 @@
-"""Creates, changes and deletes temporary channels, which the UI calls voice rooms."""
+"""Creates, changes and deletes voice rooms, which the API calls temporary channels."""
 
 from contextlib import suppress
 
@@ -30,10 +30,10 @@ from hearth.core.operations import SYSTEM, operation
 from hearth.core.patch import FieldChange, diff_fields
 from hearth.core.permissions import P, resolve_permissions
 from hearth.core.rate_limits import Rate
-from hearth.core.voice.temporary_channels import (
+from hearth.core.voice.voice_rooms import (
     RECONNECT_GRACE_S,
-    TemporaryChannelPatch,
-    new_temporary_channel,
+    VoiceRoomPatch,
+    new_voice_room,
 )
 from hearth.core.webhooks.models import webhooks_in_channel
 from hearth.runtime.aggregate import Aggregate
@@ -46,7 +46,7 @@ from hearth.runtime.scopes import AuditDraft, ChannelScope, GuildScope
 MAX_TEMPORARY_PER_GUILD = 50
 
 POLL_INTERVAL_S = 5.0
-"""How often a leader looks for empty temporary channels, as long as it has any."""
+"""How often a leader looks for empty voice rooms, as long as it has any."""
 
 _CREATION_RATE = Rate(3, per=60)
 _RENAME_RATE = Rate(5, per=300)
@@ -72,7 +72,7 @@ def find_or_plan_channel(scope: GuildScope, lobby: Channel, member: Member) -> C
     user = scope.aggregate.user(member.user_id)
     pattern = get_translations(scope.guild.preferred_locale).voice_room
     name = pattern.format(name=member.nick or user.global_name or user.username)
-    return new_temporary_channel(scope.snapshot, lobby, scope.runtime.make_id(), name, user.id)
+    return new_voice_room(scope.snapshot, lobby, scope.runtime.make_id(), name, user.id)
 
 
 async def save_planned_channel(scope: GuildScope, channel: Channel) -> None:
@@ -117,9 +117,7 @@ async def open_own_channel(scope: GuildScope, lobby: Channel, member: Member) ->
     rate=Rate(20, per=60),
     extension=True,
 )
-async def update_temporary_channel(
-    scope: ChannelScope, body: TemporaryChannelPatch
-) -> ChannelObject:
+async def update_temporary_channel(scope: ChannelScope, body: VoiceRoomPatch) -> ChannelObject:
     """Rename, limit or lock a voice room, or choose its guests.
 
     Everyone but its creator needs MANAGE_CHANNELS, and so does a change of `moderated_fields`.
@@ -160,7 +158,7 @@ async def update_temporary_channel(
     return channel_object(saved, aggregate.last_id(saved.id), aggregate.last_pin_ms(saved.id))
 
 
-def _with_lock(scope: ChannelScope, state: Temporary, body: TemporaryChannelPatch) -> Temporary:
+def _with_lock(scope: ChannelScope, state: Temporary, body: VoiceRoomPatch) -> Temporary:
     is_locked = state.locked if body.locked is UNSET else body.locked
     if not is_locked:
         return replace(state, locked=False, guest_ids=())
@@ -190,8 +188,8 @@ async def add_guest(scope: GuildScope, channel_id: int, user_id: int) -> None:
 
 # On a crash: a job repeats the step.
 async def delete_abandoned_channels(runtime: Runtime) -> float | None:
-    """Delete the temporary channels that are due. Return when to look again, if any exist."""
-    guild_ids = await runtime.metadata.guilds_with_temporary_channels(runtime.jobs.partitions)
+    """Delete the voice rooms that are due. Return when to look again, if any exist."""
+    guild_ids = await runtime.metadata.guilds_with_voice_rooms(runtime.jobs.partitions)
     for guild_id in guild_ids:
         with suppress(ApiError):  # The guild is gone or has moved, or the disk is full.
             aggregate, params = await runtime.load_aggregate(guild_id), {"guild_id": guild_id}
@@ -202,7 +200,7 @@ async def delete_abandoned_channels(runtime: Runtime) -> float | None:
 
 
 def _find_abandoned(runtime: Runtime, aggregate: Aggregate) -> Channel | None:
-    """Return a temporary channel that has waited long enough. A bot doesn't keep it open."""
+    """Return a voice room that has waited long enough. A bot doesn't keep it open."""
     snapshot, now = aggregate.snapshot, runtime.clock.now()
     if snapshot is None:
         return None
@@ -221,7 +219,7 @@ def _find_abandoned(runtime: Runtime, aggregate: Aggregate) -> Channel | None:
 
 @operation(lock="call")
 async def delete_abandoned_channel(scope: GuildScope) -> bool:
-    """Delete one abandoned temporary channel; return whether there was one."""
+    """Delete one abandoned voice room; return whether there was one."""
     if scope.caller.kind != "system":
         raise ApiError(UNAUTHORIZED)
     channel = _find_abandoned(scope.runtime, scope.aggregate)

@@ -11,9 +11,9 @@ from tests.support.integration.backups import made
 from tests.support.variants import variants
 
 SHORT_WAITS = {
-    "hearth.actions.voice.temporary_channels.RECONNECT_GRACE_S": 3.0,
-    "hearth.actions.voice.temporary_channels.POLL_INTERVAL_S": 0.1,
-    "hearth.actions.voice.temporary_channels.MAX_TEMPORARY_PER_GUILD": 2,
+    "hearth.actions.voice.voice_rooms.RECONNECT_GRACE_S": 3.0,
+    "hearth.actions.voice.voice_rooms.POLL_INTERVAL_S": 0.1,
+    "hearth.actions.voice.voice_rooms.MAX_TEMPORARY_PER_GUILD": 2,
 }
 
 

@@ -8,8 +8,8 @@ from collections.abc import Collection, Sequence
 from msgspec.structs import replace
 
 from hearth.core.commits import Entity
-from hearth.core.community.role_menus import ChangedRoles, OfferProblem, RoleMenu
-from hearth.core.community.role_offers import find_role_problem, self_assignable_roles
+from hearth.core.community.role_menus.assignable import find_role_problem, self_assignable_roles
+from hearth.core.community.role_menus.models import ChangedRoles, OfferProblem, RoleMenu
 from hearth.core.events.base import Event
 from hearth.core.guilds.events import GuildMemberUpdate
 from hearth.core.guilds.member_table import peek_member

@@ -1,0 +1,1 @@
+"""Role menus, and the role for new members."""
