@@ -57,6 +57,8 @@ def keep_edits(restored: Path, log: Path | None, newer: Path, newer_uri: str) ->
     except lmdb.Error as error:
         logger.warning("edits not carried over reason=%s", error)
         return [EDITS_NOT_KEPT]
+    if not file_ids:  # The first format has no table of attachments.
+        return []
     try:
         with closing(sqlite3.connect(restored)) as sql, sql:
             sql.executemany("DELETE FROM attachments WHERE id = ?", [(id,) for id in file_ids])

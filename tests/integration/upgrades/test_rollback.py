@@ -528,6 +528,9 @@ def rows_of(address: str) -> dict[str, list[str]]:
     with connect(parse_postgres_url(address, "test")) as wire:
         tables = {name for (name,) in wire.execute(f"SELECT table_name {public}")}
         requested = {name: f"SELECT * FROM {name}" for name in tables - {"hearth_server"}}
+        # A rollback renews these rows.
+        requested["cursors"] += " WHERE NOT starts_with(consumer, 'bridge_consent_expiry/')"
+        requested["alerts"] += " WHERE key <> 'restore'"
         requested["columns"] = f"SELECT table_name, column_name, data_type, is_nullable {public}"
         requested["indexes"] = "SELECT indexdef FROM pg_indexes WHERE schemaname = 'public'"
         return {name: sorted(map(repr, wire.execute(text))) for name, text in requested.items()}

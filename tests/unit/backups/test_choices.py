@@ -285,7 +285,7 @@ def test_a_deleted_account_gets_no_webhook_back(tmp_path: Path, change: str) -> 
     assert read_rows(tmp_path / "older")["webhooks"] == read_rows(tmp_path / "newer")["webhooks"]
 
 
-@pytest.mark.parametrize("schema", DUMPS)
+@pytest.mark.parametrize("schema", DUMPS[1:])  # The first one has no accounts.
 def test_a_backup_of_each_format_takes_newer_choices(restore: Restore, schema: str) -> None:
     assert "come from the backup" not in restore("UPDATE users SET avatar = NULL", schema)
 

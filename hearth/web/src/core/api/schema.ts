@@ -1102,10 +1102,6 @@ export type TemplateTag = { id: number; name: string; emoji_name: string | null;
 
 export type TemplateUse = { name: string; icon?: string | null };
 
-export type VoiceRoomObject = { lobby_id: string; creator_id: string | null; locked: boolean; guest_ids: Array<string>; moderated_fields: Array<string> };
-
-export type VoiceRoomPatch = { name?: string; user_limit?: number; locked?: boolean; guest_ids?: Array<string | number> };
-
 export type TextDisplay = { id?: number | null; content: string; type: 10 };
 
 export type TextInput = { id?: number | null; custom_id: string; style: 1 | 2; label?: string | null; value?: string | null; placeholder?: string | null; required?: boolean | null; min_length?: number | null; max_length?: number | null; type: 4 };
@@ -1205,6 +1201,10 @@ export type VoicePatch = { channel_id?: string | number | null; suppress?: boole
 export type VoiceRegionObject = { id: string; name: string; optimal: boolean; deprecated: boolean; custom: boolean };
 
 export type VoiceRemoteObject = { id: string; name: string; created_at: string; auth_session_id_hash: string; mobile: boolean; sets_activity: boolean };
+
+export type VoiceRoomObject = { lobby_id: string; creator_id: string | null; locked: boolean; guest_ids: Array<string>; moderated_fields: Array<string> };
+
+export type VoiceRoomPatch = { name?: string; user_limit?: number; locked?: boolean; guest_ids?: Array<string | number> };
 
 export type VoiceStateObject = { channel_id: string | null; user_id: string; session_id: string; deaf: boolean; mute: boolean; self_deaf: boolean; self_mute: boolean; self_stream: boolean; self_video: boolean; suppress: boolean; request_to_speak_timestamp: string | null; guild_id?: string | null; member?: MemberObject };
 
