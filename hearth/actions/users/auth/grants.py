@@ -288,7 +288,7 @@ async def _load_hidden(runtime: Runtime, user_id: int, access: Access) -> list[G
         case Access.WEBHOOK:
             return [
                 build(row.guild_id, row.name, created_ms(row.id), webhook=row.id)
-                for row in await metadata.list_hidden_webhooks(user_id)
+                for row in await metadata.list_hidden_webhooks_by_user(user_id)
                 if row.token_hash
             ]
         case Access.INSTALLED_BOT:

@@ -51,7 +51,7 @@ class OwnershipQueries(BaseQueries):
         """Return the invites that a user has created in guilds that are deleted now."""
         return await self._many(INVITES, f"WHERE inviter_id = ? AND {_IS_HIDDEN}", user_id)
 
-    async def list_hidden_webhooks(self, user_id: int) -> list[Webhook]:
+    async def list_hidden_webhooks_by_user(self, user_id: int) -> list[Webhook]:
         """Return the webhooks that a user has created in guilds that are deleted now."""
         return await self._few(WEBHOOKS, f"WHERE user_id = ? AND {_IS_HIDDEN}", user_id)
 
