@@ -19,7 +19,6 @@ from hearth.core.errors import (
     MAX_WEBHOOKS,
     MISSING_ACCESS,
     MISSING_PERMISSIONS,
-    UNAUTHORIZED,
     UNKNOWN_CHANNEL,
     UNKNOWN_WEBHOOK,
     WEBHOOK_WITHOUT_TOKEN,
@@ -58,7 +57,7 @@ from hearth.runtime.dispatch import dispatch
 from hearth.runtime.moderation.paused import is_webhook_paused
 from hearth.runtime.refetch import refetch
 from hearth.runtime.runtime import Runtime
-from hearth.runtime.scopes import AuditDraft, ChannelScope, GuildScope
+from hearth.runtime.scopes import AuditDraft, ChannelScope, GuildLeaderScope, GuildScope
 
 _MANAGE_PERMISSIONS = P.VIEW_CHANNEL | P.MANAGE_WEBHOOKS
 
@@ -210,17 +209,24 @@ async def replace_webhook_token(scope: WebhookScope) -> WebhookObject:
 
 
 @operation(lock="call")
-async def replace_reader_tokens(scope: GuildScope, reader_id: int) -> None:
-    """Replace one user's URLs for a guild's webhooks, because an intruder may have copied them."""
-    if scope.caller.kind != "system":
-        raise ApiError(UNAUTHORIZED)
+async def replace_reader_tokens(scope: GuildLeaderScope, reader_id: int) -> None:
+    """Replace one user's URLs for a guild's webhooks, because an intruder may have copied them.
+
+    The intruder may have deleted a channel or the guild, so this covers what can be restored.
+    """
+    runtime, aggregate = scope.runtime, scope.aggregate
     webhooks = [
         replace(webhook, recovered_ids=(*webhook.recovered_ids, reader_id))
-        for webhook in scope.snapshot.webhooks.values()
+        for webhook in await runtime.metadata.list_stored_webhooks(aggregate.id)
         if webhook.application_id is None  # No user sees an application's token.
     ]
-    channel_ids = {webhook.channel_id for webhook in webhooks}
-    await scope.commit(save=webhooks, events=[*map(WebhooksUpdate, channel_ids)])
+    if (snapshot := aggregate.snapshot) is None:
+        await runtime.write(webhooks)
+        return
+    live = [webhook for webhook in webhooks if webhook.id in snapshot.webhooks]
+    hidden = [webhook for webhook in webhooks if webhook.id not in snapshot.webhooks]
+    events = [*map(WebhooksUpdate, {webhook.channel_id for webhook in live})]
+    await runtime.commit(aggregate, save=live, store_only=hidden, events=events)
 
 
 @operation("DELETE", "/webhooks/{webhook_id}", needs=P.MANAGE_WEBHOOKS, lock="call")

@@ -134,6 +134,10 @@ async def test_an_alert_quotes_no_channel_that_the_editor_cannot_read(app: AppHa
     at = {"guild_id": GUILD, "user_id": BOB, "role_id": int(manager["id"])}
     await app.call("add_guild_member_role", ANN, **at)
     await rule(app, BOB, actions=[{"type": 2, "metadata": {"channel_id": str(TEXT)}}])
+    # Every reader of the alerts can now read the source, but the editor can't.
+    private = {"type": 0, "deny": "1024"}
+    where = {"channel_id": TEXT, "overwrite_id": GUILD}
+    await app.call("set_channel_permission_overwrite", ANN, private, **where)
     await say(app, CAT, "secret cat", HIDDEN)
     (alert,) = await alerts(app, TEXT)
     assert alert["text"] is None

@@ -165,6 +165,10 @@ class UndoQueries(BaseQueries):
         clause = f"WHERE guild_id = ? AND {is_hidden_sql('webhooks.channel_id')} ORDER BY id"
         return await self._few(WEBHOOKS, clause, guild_id)
 
+    async def list_stored_webhooks(self, guild_id: int) -> list[Webhook]:
+        """Return a guild's webhooks, even if the guild or their channel is deleted."""
+        return await self._few(WEBHOOKS, "WHERE guild_id = ? ORDER BY id", guild_id)
+
     async def list_retained_members(self, action_id: int) -> list[RetainedMember]:
         """Return the memberships that an action ended, by user ID."""
         return await self._many(RETAINED_MEMBERS, "WHERE action_id = ? ORDER BY user_id", action_id)

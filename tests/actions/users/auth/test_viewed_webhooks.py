@@ -9,10 +9,12 @@ from hearth.core.permissions import DEFAULT_PERMISSIONS, P
 from hearth.core.users.auth.access import RECENT_DAYS
 from tests.support.actions.accounts import PASSWORD, call_with_token, log_in, register
 from tests.support.actions.app import ANN, GUILD, TEXT
+from tests.support.actions.console import run_admin
 from tests.support.actions.intruder import DAY_S, NEW_PASSWORD, PROOF, succeeds
 from tests.support.actions.oauth import APP, add_bot, create_application
 from tests.support.actions.sanctions import set_everyone_permissions
 from tests.support.actions.sso import user_id
+from tests.support.actions.undo import list_undoable, undo
 
 
 async def list_hooks(app, token):
@@ -105,3 +107,33 @@ async def test_views_make_one_entry_a_day(app, manager):
         await list_hooks(app, token)
     history = await app.leader.metadata.security_events(await user_id(app), MAX_ID, limit=2)
     assert [event.type for event in history] == ["webhook_urls_viewed", "login"]
+
+
+@pytest.mark.parametrize("deleted", ["channel", "guild"])
+async def test_a_restore_brings_no_copied_url_back(app, manager, deleted):
+    token, copied = manager
+    anns = await app.call("get_guild_webhooks", ANN, guild_id=GUILD)
+    await list_hooks(app, token)
+    if deleted == "channel":
+        await app.call("delete_channel", ANN, channel_id=TEXT)
+        await secure(app, token)
+        await undo(app, action_ids=[(await list_undoable(app, user_id=ANN))[0]["id"]])
+    else:
+        await run_admin(app, "transfer_guild", guild="Den", user="dan")
+        await call_with_token(app, token, "delete_guild", PROOF, guild_id=GUILD)
+        token = (await secure(app, token))["token"]
+        proof = {"password": NEW_PASSWORD}
+        await call_with_token(app, token, "restore_my_former_guild", proof, guild_id=GUILD)
+        await run_admin(app, "transfer_guild", guild="Den", user="ann")
+    assert await working(app, [*copied, *anns]) == [False, False, True, True]
+
+
+async def test_a_view_without_a_url_is_not_recorded(app, manager):
+    token, _ = manager
+    await create_application(app)
+    await add_bot(app, ANN, P.MANAGE_WEBHOOKS)
+    hook = await app.call("create_webhook", APP, {"name": "Bot"}, channel_id=TEXT)
+    await call_with_token(app, token, "get_webhook", webhook_id=int(hook["id"]))
+    await app.call("get_webhook", APP, webhook_id=int(hook["id"]))
+    assert await app.leader.metadata.security_events(APP, MAX_ID, limit=1) == []
+    assert (await secure(app, token))["ended"] == []
