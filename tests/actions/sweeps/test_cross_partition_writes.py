@@ -43,7 +43,7 @@ async def test_writes_in_two_partitions_and_user_events_use_the_outbox(
     tenant: Tenant, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     app, current = tenant.app, ContextVar("aggregate", default=0)
-    run, write = dispatch._run, Runtime.write
+    run, write = dispatch._run, Runtime._write_rows
     writes: list[tuple[int, set[str]]] = []
 
     async def run_in_aggregate(call: Any, *args: Any) -> object:
@@ -58,7 +58,7 @@ async def test_writes_in_two_partitions_and_user_events_use_the_outbox(
         writes.append((current.get(), {r.operation for r in save if type(r) is OutboxEntry}))
 
     monkeypatch.setattr(dispatch, "_run", run_in_aggregate)
-    monkeypatch.setattr(Runtime, "write", record)
+    monkeypatch.setattr(Runtime, "_write_rows", record)
     app.leader.outbox.confirm = AsyncMock(return_value=())
     unprotected = set()
     for name in sorted({*client_operations()} - {*WITHOUT_SAMPLE.split()}):
