@@ -21,7 +21,6 @@ EXCEPTIONS = {
     "login_with_backup_code writes": "A used code without a token equals a lost response.",
     "login_with_totp writes": "A used code without a token equals a lost response.",
     "register writes": "The second write is the token. Without it, the new member logs in.",
-    "restore_my_former_guild announces": "Its own outbox entry repeats the announcement.",
 }
 """Operations that need no outbox entry, with the reason."""
 

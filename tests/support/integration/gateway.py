@@ -277,12 +277,14 @@ class GatewayEnv:
             # An event loop that never rests can keep the database's threads waiting for seconds.
             await asyncio.sleep(0.001 if work and turns % 20 == 0 else 0)
 
-    async def create_user(self, user_id: int, *, bot: bool = False, flags: int = 0) -> str:
+    async def create_user(
+        self, user_id: int, *, bot: bool = False, flags: int = 0, owner_id: int = 0
+    ) -> str:
         """Create a user with a given token. A bot gets an application with `flags`."""
         entities: list[Entity] = [User(id=user_id, username=f"user{user_id}", bot=bot)]
         if bot:
             application = Application(
-                id=user_id, bot_id=user_id, owner_id=user_id, name="bot", flags=flags
+                id=user_id, bot_id=user_id, owner_id=owner_id or user_id, name="bot", flags=flags
             )
             entities.append(application)
         await self.runtime.save([*entities, token_of(user_id)])

@@ -36,6 +36,8 @@ CAPPED = 2000
 """The guild in which bots see no more than the users who added them."""
 
 PEOPLE, BOTS = range(11, 16), range(21, 25)
+DEVELOPER = 30
+"""The owner of the bots, who is in no guild."""
 
 BEGINNINGS = ("READY", "GUILD_CREATE", "RESUMED")
 PERMISSIONS = [
@@ -71,8 +73,10 @@ class RandomActions:
         rng = self.rng
         for user_id in PEOPLE:
             await self.gateway_env.create_user(user_id)
+        await self.gateway_env.create_user(DEVELOPER)
+        flags = 1 << 12 | 1 << 14 | 1 << 18
         for user_id in BOTS:
-            await self.gateway_env.create_user(user_id, bot=True, flags=1 << 12 | 1 << 14 | 1 << 18)
+            await self.gateway_env.create_user(user_id, bot=True, flags=flags, owner_id=DEVELOPER)
         for guild_id in GUILDS:
             roles = [
                 Role(
