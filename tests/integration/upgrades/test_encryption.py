@@ -1,6 +1,7 @@
 """Secrets survive an upgrade from the last version that cannot read AES-GCM."""
 
 import asyncio
+import shutil
 import sqlite3
 import subprocess
 import sys
@@ -100,7 +101,9 @@ async def test_an_upgrade_and_its_backups(
     assert await write_secrets(ann, "new") == AEAD
     await asyncio.to_thread(server.stop)
 
-    for backup in tmp_path / "backup", server.data / "upgrades/snapshot":
+    snapshot = (server.data / "upgrades/snapshot").rename(tmp_path / "snapshot")
+    shutil.rmtree(server.data)  # Otherwise, a restore would keep the newer address.
+    for backup in tmp_path / "backup", snapshot:
         restored = tmp_path / f"from-{backup.name}"
         good(hearth("admin", "restore", backup, "--data", restored))
         ann.server = Server(restored).start()
