@@ -189,6 +189,8 @@ async def test_an_operator_lifts_what_a_restore_has_kept(
     await owner.sees("dana in Garden")
     await owner.look("restrictions")
     await owner.press("Lift: dana in Garden")
+    await owner.sees("Lift this restriction?")
+    await owner.press("Lift")
     await prove(page)
     await expect(page.get_by_role("cell", name="dana in Garden")).to_have_count(0)
     await page.get_by_label("Kind", exact=True).select_option("ban")
@@ -196,5 +198,7 @@ async def test_an_operator_lifts_what_a_restore_has_kept(
     await owner.sees("Lift 1 restriction?")
     await owner.press("Lift all")
     await expect(page.get_by_role("cell", name="erin in Garden")).to_have_count(0)
-    await expect(page.get_by_role("cell", name="discovery.enabled").first).to_be_visible()
+    await expect(
+        page.get_by_role("cell", name="Allow communities in Discover").first
+    ).to_be_visible()
     assert server.admin_call("list_bans_as_operator", {"guild": guild})["bans"] == []

@@ -30,6 +30,7 @@ export const composer = texts("composer", {
     channel: "You don't have permission to send messages in {channel}.",
     viewing: "They can't send messages in {channel}.",
     deleted: "This account was deleted. You can still read the conversation.",
+    stranger: "You don't share a community, so you can only read this conversation. To continue it, add them as a friend.",
     timedOut: "You're timed out until {time}. You can still read messages.",
   },
   slow: {

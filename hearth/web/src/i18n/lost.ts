@@ -10,7 +10,7 @@ export const lost = texts("lost", {
     kicked: { title: "You were removed from {name}", why: "You'll need a new invite to rejoin." },
     sso: { title: "You were removed from {name}", why: "Your single sign-on groups no longer include this community. You'll rejoin automatically if your access is restored." },
     banned: { title: "You were banned from {name}", why: "You can't rejoin unless a moderator unbans you." },
-    deleted: { title: "{name} was deleted", why: "The community and its messages no longer exist." },
+    deleted: { title: "{name} was deleted", why: "Nobody can open the community or its messages. If it's restored, it returns to your list." },
   },
   appeal: "See the reason and appeal",
   meanwhile: "While you were away, you lost access to: {names}",

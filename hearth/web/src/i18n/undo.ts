@@ -48,7 +48,7 @@ export const undo = texts("undo", {
     channelDeleted: "Deleted the channel {channel}",
     categoryDeleted: "Deleted the category {channel}",
     threadDeleted: "Deleted the thread {channel}",
-    roomClosed: "Closed the empty voice room {channel}",
+    roomClosed: "Closed the voice room “{channel}” after everyone left",
     emoji_deleted: "Deleted the emoji :{name}:",
     sticker_deleted: "Deleted the sticker {name}",
     sound_deleted: "Deleted the sound {name}",

@@ -11,7 +11,7 @@ import { serverNow } from "../../core/time/serverClock.ts";
 import { channels } from "../../store/guilds/channels.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
 import { apply } from "../../store/index.ts";
-import { leaving } from "../../store/shell/place.ts";
+import { leaving, staying } from "../../store/shell/place.ts";
 import { learn } from "../../store/users/users.ts";
 
 const ARRIVAL_MS = 5000;
@@ -47,7 +47,12 @@ export async function leaveGuild(guildId: Id): Promise<void> {
 
 export async function deleteGuild(guildId: Id, password: string): Promise<void> {
   leaving(guildId);
-  await request("POST", `/guilds/${guildId}/delete`, { body: { password } });
+  try {
+    await request("POST", `/guilds/${guildId}/delete`, { body: { password } });
+  } catch (error) {
+    staying(guildId);
+    throw error;
+  }
 }
 
 // Invites

@@ -34,6 +34,11 @@ export function leaving(id: Id): void {
   left.add(id);
 }
 
+/** Take back `leaving`, because the request failed or the community is back. */
+export function staying(id: Id): void {
+  left.delete(id);
+}
+
 /** Return whether the person deleted or left a channel or community here. */
 export function hasLeft(id: Id): boolean {
   return left.has(id);

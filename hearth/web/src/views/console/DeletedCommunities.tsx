@@ -38,7 +38,7 @@ export function DeletedCommunities(): JSX.Element {
           columns={[
             { title: consoleCommunities.name, cell: (guild) => guild.name },
             { title: text.console.until, cell: (guild) => <When at={guild.expires_at} /> },
-            { title: consoleCommunities.manage, cell: buttons },
+            { cell: buttons },
           ]}
         />
       </Part>
@@ -64,7 +64,7 @@ function Restore(props: { guild: FormerGuildObject; onClose: () => void }): JSX.
       run={run}
       onClose={props.onClose}
     >
-      <PersonField label={text.console.owner} value={owner()} onInput={setOwner} />
+      <PersonField optional label={text.console.owner} value={owner()} onInput={setOwner} />
     </FormDialog>
   );
 }

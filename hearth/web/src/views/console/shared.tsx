@@ -85,13 +85,13 @@ export function When(props: { at: string; clock?: boolean }): JSX.Element {
 export const SUGGEST_MS = 300;
 
 /** A field for the username or ID of an account. The browser suggests the people whose names match. */
-export function PersonField(props: { label: string; value: string; onInput: (text: string) => void }): JSX.Element {
+export function PersonField(props: { label: string; value: string; optional?: boolean; onInput: (text: string) => void }): JSX.Element {
   const id = createUniqueId();
   const [typed, setTyped] = createSignal("");
   const found = createLoad(calm(typed, SUGGEST_MS), async (query) => (query ? (await consoleCall<{ accounts: Named[] }>("find_accounts", { query, limit: 8 })).accounts : []));
   return (
     <div>
-      <TextField label={props.label} list={id} required autocomplete="off" autocapitalize="none" spellcheck={false} maxLength={100} value={props.value} onInput={(event) => props.onInput(setTyped(event.currentTarget.value.trim()))} />
+      <TextField label={props.label} list={id} required={!props.optional} autocomplete="off" autocapitalize="none" spellcheck={false} maxLength={100} value={props.value} onInput={(event) => props.onInput(setTyped(event.currentTarget.value.trim()))} />
       <datalist id={id}>
         <For each={found.value()}>{(one) => <option value={one.username}>{one.global_name}</option>}</For>
       </datalist>

@@ -36,7 +36,7 @@ function Row(props: { guild: FormerGuildObject; onChange: () => void }): JSX.Ele
   const asking = draftOf(`formerGuild.${id}`, () => "");
   const restore = async (password: string) => {
     await restoreGuild(id, password);
-    say(text.done({ name }));
+    say(words.done({ name }));
     onChange();
   };
   const erase = (password: string) => eraseGuild(id, password).then(onChange);

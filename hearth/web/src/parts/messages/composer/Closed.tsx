@@ -16,9 +16,10 @@ import { Icon } from "../../../ui/Icon.tsx";
 import { KeptText } from "../KeptText.tsx";
 import styles from "./Composer.module.css";
 
-export function Closed(props: { channel: Channel; label: string; text: string }): JSX.Element {
+export function Closed(props: { channel: Channel; label: string; text: string; isReadOnlyDm: boolean }): JSX.Element {
   const why = () => {
     if (isDeleted(users[props.channel.recipient_ids?.[0] ?? ""])) return composer.closed.deleted;
+    if (props.isReadOnlyDm) return composer.closed.stranger;
     if (viewing()) return composer.closed.viewing({ channel: props.label });
     if (memberOf(props.channel.guild_id, myId())?.holds || unmet[props.channel.guild_id ?? ""]) return composer.closed.held;
     const until = memberOf(props.channel.guild_id, myId())?.communication_disabled_until;

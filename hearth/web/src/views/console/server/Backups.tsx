@@ -48,7 +48,10 @@ export default function Backups(): JSX.Element {
   );
   return (
     <Page title={consoleFrame.names.backups} intro={text.intro}>
-      <Restrictions />
+      {/* A restore restarts the server while this page is open, and brings a new list. */}
+      <Show when={server.value()?.machine.started_at} keyed>
+        {(_) => <Restrictions />}
+      </Show>
       <Loaded call={server}>
         {(state) => (
           <Show when={hasList(state())}>

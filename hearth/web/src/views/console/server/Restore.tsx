@@ -117,7 +117,7 @@ export function Restore(props: { server: Server; state: ServerState; command: st
         </Show>
         <Show when={!props.fixed && !recovery().obstacle}>
           <Button disabled={isRestoring()} onClick={() => setAsksPlace(true)}>
-            {hasPlace() ? text.elsewhere : text.earlier}
+            {hasPlace() || local().length ? text.elsewhere : text.earlier}
           </Button>
         </Show>
       </Buttons>

@@ -3,9 +3,10 @@ import { createSignal, type JSX, Show } from "solid-js";
 import { consoleCall } from "../../../actions/console/console.ts";
 import type { Id } from "../../../core/api/types.ts";
 import { consoleRestore } from "../../../i18n/consoleRestore.ts";
+import { consoleSettings } from "../../../i18n/consoleSettings.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { SelectField } from "../../../ui/Field.tsx";
-import { attempt, say } from "../../../ui/toast.tsx";
+import { say } from "../../../ui/toast.tsx";
 import { ask, Buttons, createCall, createList, Paged, Part } from "../pieces.tsx";
 
 const text = consoleRestore.restrictions;
@@ -17,6 +18,19 @@ interface Restriction {
   kind: Kind;
   subject: string;
   changes: string[];
+}
+
+const SETTINGS: Record<string, { label: string; options?: Record<string, string> } | undefined> = consoleSettings.fields;
+
+/** A setting has the name that the Settings page gives it. */
+const subjectOf = ({ kind, subject }: Restriction) => (kind === "setting" && SETTINGS[subject]?.label) || subject;
+
+/** Return the fields that differ from the backup, or a setting's value, which arrives as JSON. */
+function detailsOf({ kind, subject, changes }: Restriction): string {
+  if (kind !== "setting") return changes.map((name) => (name === "overwrites" ? text.permissions : name.replaceAll("_", " "))).join(", ");
+  const value = JSON.parse(changes[0] ?? "null") as string | number | boolean | string[] | null;
+  if (typeof value === "boolean") return value ? text.on : text.off;
+  return SETTINGS[subject]?.options?.[String(value)] ?? String(value ?? "");
 }
 
 export function Restrictions(): JSX.Element {
@@ -54,6 +68,14 @@ export function Restrictions(): JSX.Element {
     const decision = { lift, kind: kind() };
     ask({ ...words, run: () => decide(decision) });
   };
+  // Without the question, a double click would also lift the row that moves up.
+  const lift = (one: Restriction) =>
+    ask({
+      title: text.liftOneTitle,
+      text: text.liftOneText({ kind: text.kinds[one.kind], subject: subjectOf(one) }),
+      action: text.lift,
+      run: () => decide({ lift: true, id: one.id }),
+    });
   const options = (): [string, string][] => [
     ["", text.all({ count: countOf(null) })],
     ...counts().map(([one, count]): [string, string] => [one, text.counted({ kind: text.kinds[one], count })]),
@@ -76,15 +98,12 @@ export function Restrictions(): JSX.Element {
           list={list}
           nothing=""
           columns={[
-            { title: text.subject, cell: (one) => <bdi>{one.subject}</bdi> },
+            { title: text.subject, cell: (one) => <bdi>{subjectOf(one)}</bdi> },
             { title: text.kind, cell: (one) => text.kinds[one.kind] },
-            { title: text.changes, cell: (one) => one.changes.join(", ").replaceAll("_", " ") },
+            { title: text.changes, cell: detailsOf },
             {
               cell: (one) => (
-                <Button
-                  aria-label={text.liftOne({ subject: one.subject })}
-                  onClick={() => void attempt(() => decide({ lift: true, id: one.id }))}
-                >
+                <Button aria-label={text.liftOne({ subject: subjectOf(one) })} onClick={() => lift(one)}>
                   {text.lift}
                 </Button>
               ),

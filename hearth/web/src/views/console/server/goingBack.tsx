@@ -30,6 +30,7 @@ export function WentBack(props: { server: Server; state: ServerState; of: "backu
     const { returned = [], returned_count = 0, authors_returned, log_lost, settings_lost } = recovery().last ?? {};
     const more = returned_count - returned.length;
     return [
+      props.of === "backup" && props.state.alerts.some((one) => one.key === "restore-restrictions") && text.last.restrictions,
       settings_lost && text.last.settingsLost,
       returned.length && text.last.returned({ names: returned.join(", ") }),
       more > 0 && text.last.more({ count: more }),

@@ -1,0 +1,33 @@
+// Finds out whether a DM is read-only, because its two people are no friends and share no community.
+import { type Accessor, createEffect, createMemo, createSignal, on, onCleanup } from "solid-js";
+import { request } from "../../../api/client.ts";
+import { type Channel, ChannelType } from "../../../core/api/types.ts";
+import type { UserProfile } from "../../../core/users/profile.ts";
+import { guilds } from "../../../store/guilds/guilds.ts";
+import { session } from "../../../store/users/session.ts";
+import { isStranger } from "../../../store/users/strangers.ts";
+import { users } from "../../../store/users/users.ts";
+
+/** Only the server knows all members of a large community. Until it has answered, the DM counts as open. */
+export function createReadOnlyDm(channel: Channel): Accessor<boolean> {
+  const otherId = channel.type === ChannelType.DM ? channel.recipient_ids?.[0] : undefined;
+  if (!otherId) return () => false;
+  const [isReadOnly, setReadOnly] = createSignal(false);
+  const isInDoubt = createMemo(() => !users[otherId]?.bot && isStranger(otherId));
+  const guildCount = createMemo(() => Object.keys(guilds).length);
+  const [checks, setChecks] = createSignal(0);
+  // No event says that they have joined a large community, but their next message does.
+  createEffect(on(() => channel.last_message_id, () => isReadOnly() && setChecks(checks() + 1), { defer: true }));
+  createEffect(
+    on([isInDoubt, guildCount, checks, () => session.sessionId], () => {
+      if (!isInDoubt()) return void setReadOnly(false);
+      let isCurrent = true;
+      onCleanup(() => (isCurrent = false));
+      void request<UserProfile>("GET", `/users/${otherId}/profile`).then(
+        (profile) => isCurrent && setReadOnly(profile.mutual_guilds?.length === 0),
+        () => isCurrent && setReadOnly(false),
+      );
+    }),
+  );
+  return isReadOnly;
+}
