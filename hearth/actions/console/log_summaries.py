@@ -7,6 +7,7 @@ from typing import Any
 
 from hearth.actions.console.allowlist import ConsolePolicy
 from hearth.actions.imports.claims.operator import find_author_id
+from hearth.actions.operator.deleted_guilds import find_deleted_guild
 from hearth.actions.operator.provisioning import find_guild_id, find_user
 from hearth.core.imports.forms import ImportActionForm
 from hearth.core.notifications.email.templates import truncate_line
@@ -30,6 +31,8 @@ async def summarize_request(runtime: Runtime, policy: ConsolePolicy, form: Any) 
 
 async def _format_field(runtime: Runtime, form: Any, name: str) -> str:
     """Format a request field, replacing IDs with names."""
+    if name == "deleted_guild":  # The usual lookup hides these.
+        return sanitize_log_text((await find_deleted_guild(runtime, form.guild)).name)
     text = str(value := getattr(form, name))
     if value is None:
         return "none"

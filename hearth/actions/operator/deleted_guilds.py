@@ -36,7 +36,7 @@ async def list_deleted_guilds(scope: OperatorScope) -> FormerGuildsObject:
 async def restore_guild_as_operator(scope: OperatorScope, body: GuildRestoreForm) -> AffectedId:
     """Restore a deleted guild with everything in it."""
     runtime = scope.runtime
-    guild = await _find_deleted_guild(runtime, body.guild)
+    guild = await find_deleted_guild(runtime, body.guild)
     owner = await find_user(runtime, body.owner or str(guild.owner_id))
     if owner.is_deleted or (owner.bot and owner.id != guild.owner_id):
         text = "This account is deleted or a bot. Choose another owner."
@@ -50,7 +50,7 @@ async def restore_guild_as_operator(scope: OperatorScope, body: GuildRestoreForm
 @operation()
 async def erase_guild_as_operator(scope: OperatorScope, body: GuildSelector) -> AffectedId:
     """Permanently erase a deleted guild, ahead of its expiry."""
-    guild = await _find_deleted_guild(scope.runtime, body.guild)
+    guild = await find_deleted_guild(scope.runtime, body.guild)
     await log_operator_action(scope, "erase_guild", guild.id)
     await dispatch(scope.runtime, start_erasing_guild, SYSTEM, {"guild_id": guild.id})
     return AffectedId(str(guild.id))
@@ -60,7 +60,7 @@ async def _list_deletions(runtime: Runtime) -> list[OwnerAction]:
     return [action for action in await runtime.metadata.list_owner_actions() if action.is_deletion]
 
 
-async def _find_deleted_guild(runtime: Runtime, text: str) -> Guild:
+async def find_deleted_guild(runtime: Runtime, text: str) -> Guild:
     """Return the deleted guild with this ID, or else with this name."""
     guilds = [
         guild

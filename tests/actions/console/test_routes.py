@@ -63,7 +63,9 @@ def test_replies_and_summaries_have_no_secrets() -> None:
         )
         if isinstance(offer.summary, str):
             for _, field, _, _ in string.Formatter().parse(offer.summary):
-                assert not field or field in operation.body.__struct_fields__, name
+                assert (
+                    not field or field.removeprefix("deleted_") in operation.body.__struct_fields__
+                ), name
                 assert not SECRET.search(field or ""), name
 
 
@@ -151,3 +153,13 @@ async def test_each_change_has_one_entry_with_the_user(app: AppHarness) -> None:
     assert refused.summary == f"Give <@{console.id}> the role mods in Den"
     assert [item.refused for item in (refused, suspended, created)] == [True, False, False]
     assert {item.person_id for item in (refused, suspended, created)} == {console.id}
+
+
+async def test_the_console_restores_and_erases_a_deleted_guild(app: AppHarness) -> None:
+    console = await ConsoleClient.open(app)
+    for name in "restore_guild_as_operator", "erase_guild_as_operator":
+        await console.call("delete_guild_as_operator", guild="Den")
+        (deleted,) = (await console.call("list_deleted_guilds"))["guilds"]
+        await console.call(name, guild=deleted["id"])
+        assert (await console.call("list_deleted_guilds"))["guilds"] == []
+        assert (await app.leader.metadata.operator_log(1))[0].summary.endswith("community Den")
