@@ -1,7 +1,6 @@
 """Parameters that Hearth does not support yet. They are rejected by name, not ignored.
 
 A field or flag that restricts access belongs here unless it is enforced.
-`tests/conformance/deferred.json` has the same table; a test compares them.
 """
 
 from collections import defaultdict
@@ -18,12 +17,11 @@ class UnsupportedParam(Struct, frozen=True, gc=False):
     """An unsupported `parameter` of an `operation`, and the reason `why`.
 
     If `values` or `bits` are set, only those are unsupported. A dotted name refers to a nested
-    field, also in each item of a list. `issue` is the work that would add support.
+    field, also in each item of a list.
     """
 
     operation: str
     parameter: str
-    issue: str
     why: str
     values: tuple[int, ...] = ()
     bits: int = 0
@@ -35,36 +33,32 @@ _EVENTS = "events go through the gateway"
 _SPOILERS = "channels have no spoiler gate"
 
 UNSUPPORTED_PARAMS: tuple[UnsupportedParam, ...] = (
-    UnsupportedParam(
-        "create_message", "shared_client_theme", "client", "themes belong to the client"
-    ),
+    UnsupportedParam("create_message", "shared_client_theme", "themes belong to the client"),
     *(
         row
         for operation in ("update_application", "update_my_application")
         for row in (
             UnsupportedParam(
-                operation, "description.localizations", "none", "descriptions have one language"
+                operation, "description.localizations", "descriptions have one language"
             ),
-            UnsupportedParam(operation, "team_id", "none", "applications belong to one person"),
-            UnsupportedParam(operation, "type", "none", _ACTIVITIES),
-            UnsupportedParam(operation, "max_participants", "none", _ACTIVITIES),
-            UnsupportedParam(operation, "explicit_content_filter", "none", "files are not scanned"),
+            UnsupportedParam(operation, "team_id", "applications belong to one person"),
+            UnsupportedParam(operation, "type", _ACTIVITIES),
+            UnsupportedParam(operation, "max_participants", _ACTIVITIES),
+            UnsupportedParam(operation, "explicit_content_filter", "files are not scanned"),
             UnsupportedParam(
-                operation, "role_connections_verification_url", "none", "there are no linked roles"
+                operation, "role_connections_verification_url", "there are no linked roles"
             ),
-            UnsupportedParam(operation, "event_webhooks_status", "none", _EVENTS, values=(2,)),
-            UnsupportedParam(operation, "event_webhooks_url", "none", _EVENTS),
-            UnsupportedParam(operation, "event_webhooks_types", "none", _EVENTS),
+            UnsupportedParam(operation, "event_webhooks_status", _EVENTS, values=(2,)),
+            UnsupportedParam(operation, "event_webhooks_url", _EVENTS),
+            UnsupportedParam(operation, "event_webhooks_types", _EVENTS),
         )
     ),
-    UnsupportedParam("create_channel_invite", "target_type", "none", _ACTIVITIES, values=(2,)),
-    UnsupportedParam("create_channel_invite", "target_application_id", "none", _ACTIVITIES),
-    UnsupportedParam(
-        "create_channel_invite", "flags", "none", "there are no guests", bits=GUEST_INVITE
-    ),
-    UnsupportedParam("create_guild_channel", "flags", "none", _SPOILERS, bits=SPOILER_CHANNEL),
-    UnsupportedParam("update_channel", "flags", "none", _SPOILERS, bits=SPOILER_CHANNEL),
-    UnsupportedParam("create_my_guild", "channels.flags", "none", _SPOILERS, bits=SPOILER_CHANNEL),
+    UnsupportedParam("create_channel_invite", "target_type", _ACTIVITIES, values=(2,)),
+    UnsupportedParam("create_channel_invite", "target_application_id", _ACTIVITIES),
+    UnsupportedParam("create_channel_invite", "flags", "there are no guests", bits=GUEST_INVITE),
+    UnsupportedParam("create_guild_channel", "flags", _SPOILERS, bits=SPOILER_CHANNEL),
+    UnsupportedParam("update_channel", "flags", _SPOILERS, bits=SPOILER_CHANNEL),
+    UnsupportedParam("create_my_guild", "channels.flags", _SPOILERS, bits=SPOILER_CHANNEL),
 )
 
 _BY_OPERATION: dict[str, list[tuple[str, UnsupportedParam]]] = defaultdict(list)

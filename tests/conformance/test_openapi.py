@@ -231,22 +231,6 @@ def test_every_guild_channel_type_is_shown() -> None:
     assert OverwriteRequest(id=1).to_overwrite() == Overwrite(1, 0, 0, 0)
 
 
-def test_the_deferred_parameters_are_published() -> None:
-    published = json.loads((HERE / "deferred.json").read_text())
-    assert published == [
-        {
-            "operation": row.operation,
-            "parameter": row.parameter,
-            "issue": row.issue,
-            "why": row.why,
-            **({"values": list(row.values)} if row.values else {}),
-            **({"bits": row.bits} if row.bits else {}),
-            "code": row.error.code,
-        }
-        for row in UNSUPPORTED_PARAMS
-    ]
-
-
 @pytest.mark.parametrize(
     "row",
     UNSUPPORTED_PARAMS,

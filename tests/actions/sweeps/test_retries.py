@@ -77,7 +77,12 @@ async def test_a_retry_changes_nothing(tenant: Tenant, name: str) -> None:
         with pytest.raises(ApiError, match=ALREADY_DONE.text):
             await tenant.send(request, **KEY)
     assert app.take_events() == []
-    assert await read_rows(app) == before
+    after = await read_rows(app)
+    # A repeated response shows a webhook's URL again, which the history records like any view.
+    for rows in before, after:
+        history = rows["security_events"]
+        rows["security_events"] = {row for row in history if "webhook_urls_viewed" not in row}
+    assert after == before
 
 
 async def test_a_retry_waits_for_the_running_attempt(app: AppHarness) -> None:

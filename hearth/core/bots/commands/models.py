@@ -219,8 +219,8 @@ def localize(item: Localizable, locale: str = "") -> Localizable:
         item,
         name_localizations=UNSET,
         description_localizations=UNSET,
-        name_localized=_find_translation(item.name_localizations, locale),
-        description_localized=_find_translation(item.description_localizations, locale),
+        name_localized=find_translation(item.name_localizations, locale),
+        description_localized=find_translation(item.description_localizations, locale),
         options=options and tuple(localize(option, locale) for option in options),
     )
     if isinstance(item, Option) and item.choices:
@@ -228,7 +228,7 @@ def localize(item: Localizable, locale: str = "") -> Localizable:
             replace(
                 choice,
                 name_localizations=UNSET,
-                name_localized=_find_translation(choice.name_localizations, locale),
+                name_localized=find_translation(choice.name_localizations, locale),
             )
             for choice in item.choices
         )
@@ -240,7 +240,8 @@ _FALLBACK_LOCALES = {"en-US": "en-GB", "en-GB": "en-US", "es-419": "es-ES", "es-
 """The locale whose text is used if a locale has none."""
 
 
-def _find_translation(texts: Mapping[str, str] | UnsetType | None, locale: str) -> str | UnsetType:
+def find_translation(texts: Mapping[str, str] | UnsetType | None, locale: str) -> str | UnsetType:
+    """Return the text for a locale, or for the locale that Discord falls back to."""
     if not texts:
         return UNSET
     return texts.get(locale) or texts.get(_FALLBACK_LOCALES.get(locale, ""), UNSET)
