@@ -12,8 +12,9 @@ from posixpath import normpath
 NOTES: dict[int, tuple[str, ...]] = {
     96: (
         "From a version before 0.2.0, stop all workers and nodes before you start this one. You"
-        " can roll back only to data format 76 or later. An older snapshot is still a plain"
-        " backup.",
+        " can roll back only to data format 76 or later. An older snapshot is a plain backup,"
+        " which the [earlier version can"
+        " restore](../operate/development-builds.md#return-to-a-format-below-76).",
         "`/metrics` always needs a token, even from the same machine. Unless you have set"
         " `metrics.token`, give your scraper the one that `hearth admin metrics-token` prints.",
         "If you use a [reverse proxy](../install/reverse-proxy.md), update your copy of its"
@@ -79,8 +80,9 @@ NOTES: dict[int, tuple[str, ...]] = {
         " or transferring a community with a user's token needs `password`. `PATCH"
         " /guilds/{id}/bots`, the `capped` fields, `bots_capped` in exports, the alert"
         " `future-ids`, and `copy` and `copy_lag_s` in `hearth cluster --json` are gone.",
-        "Some schemas in the OpenAPI document have new names, so regenerate clients that use it."
-        " The manual's old addresses no longer redirect, so update your links.",
+        "Some schemas in the OpenAPI document have new names, such as `VoiceRoomObject`, so"
+        " regenerate clients that use it. The manual's old addresses no longer redirect, so"
+        " update your links.",
     ),
     77: (
         "Version 0.1.0 printed no upgrade notes. If you have upgraded this server before, read the"
