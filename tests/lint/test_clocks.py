@@ -49,7 +49,6 @@ ID_AGE_USERS = {
     "web/src/core/api/snowflake.ts",
     "net/cluster/bus/digests/writer.py",
     # The server selects these messages by ID.
-    "web/src/actions/messages/deleteMany.ts",
     "web/src/core/moderation/retention/rules.ts",
 }
 

@@ -77,4 +77,5 @@ def test_root_hears_about_a_secret_that_the_server_cannot_read(tmp_path: Path) -
 def test_helpers_are_killed_before_the_server_if_memory_runs_out(code: str) -> None:
     probe("OOM scores", "sh", "-c", "echo 1000 >/proc/self/oom_score_adj")
     code += "; print(open('/proc/self/oom_score_adj').read())"
-    assert int(subprocess.check_output([sys.executable, "-c", code], input=b"")) == 1000
+    command = [sys.executable, "-c", code, str(os.getpid())]
+    assert int(subprocess.check_output(command, input=b"")) == 1000

@@ -153,7 +153,7 @@ OTHER_NUMBERS = {
         actions.moderation.undo.*.MAX_ACTIONS
     """,
     "It cuts off a list or a count, and the code does nothing else with the rest.": """
-        *.PREVIOUS_MIGRATION_COUNT
+        *.PREVIOUS_MIGRATION_COUNT *.MIN_ROLLBACK_FORMAT
         *.MAX_LISTED* *.MAX_COUNT* *.MAX_NAME* *SAMPLE_* *.MAX_SUBJECTS *.MAX_STAGES *.MAX_PINGS
         *.MAX_WIDGET_MEMBERS *.MAX_THREAD_LOOKUPS *.MAX_EMBEDDED_FILES *.MAX_GAPS *.MAX_FINDINGS
         *.MAX_ROOMS *.MAX_POSTS *.MAX_LOG_ENTRIES *MAX_FIELDS *.MAX_BLOCKS *.MAX_EXPRESSIONS

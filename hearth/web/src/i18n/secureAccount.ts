@@ -11,7 +11,8 @@ export const secureAccount = texts("secureAccount", {
     methods: "Your old password, reset links and recovery key",
     passkeys: "All passkeys and linked accounts, except one that you confirm with here",
     recent: "Any email address, authenticator app, bot token or client secret added in the last 30 days",
-    recentLinks: "Redirect URLs, webhooks, invites and added bots that an intruder may have set up in that time, and your webhook URLs if they were viewed",
+    recentLinks:
+      "Redirect URLs, webhooks, invites and added bots that an intruder may have set up in that time, and your webhook URLs if they were viewed",
     next: "A recently changed username is restored. Older bots keep running. Next, you can check what's left.",
     keepPasskey: "Optional. Leave it empty to keep only this passkey.",
     keepProvider: "Optional. Leave it empty to log in only with this linked account.",

@@ -8,6 +8,7 @@ import pytest
 from hearth.core.guilds import partial
 from hearth.core.guilds.members import Member
 from hearth.core.operations import Principal
+from hearth.core.operator.releases import PREVIOUS_MIGRATION_COUNT
 from hearth.core.permissions import P
 from hearth.core.ports.broker import Topic
 from hearth.net.cluster.bus.digests import writer
@@ -125,7 +126,7 @@ async def pass_time(cluster: InProcessCluster, seconds: float) -> None:
 
 
 async def add_worker(cluster: InProcessCluster) -> Worker:
-    cluster.workers.append(worker := Worker(cluster, 1))
+    cluster.workers.append(worker := Worker(cluster, PREVIOUS_MIGRATION_COUNT))
     await worker.start()
     return worker
 

@@ -1,8 +1,7 @@
 // Finds out whether a DM is read-only, because its two people are no friends and share no community.
 import { type Accessor, createEffect, createMemo, createSignal, on, onCleanup } from "solid-js";
-import { request } from "../../../api/client.ts";
+import { loadProfile } from "../../../actions/users/profiles.ts";
 import { type Channel, ChannelType } from "../../../core/api/types.ts";
-import type { UserProfile } from "../../../core/users/profile.ts";
 import { guilds } from "../../../store/guilds/guilds.ts";
 import { session } from "../../../store/users/session.ts";
 import { isStranger } from "../../../store/users/strangers.ts";
@@ -17,13 +16,19 @@ export function createReadOnlyDm(channel: Channel): Accessor<boolean> {
   const guildCount = createMemo(() => Object.keys(guilds).length);
   const [checks, setChecks] = createSignal(0);
   // No event says that they have joined a large community, but their next message does.
-  createEffect(on(() => channel.last_message_id, () => isReadOnly() && setChecks(checks() + 1), { defer: true }));
+  createEffect(
+    on(
+      () => channel.last_message_id,
+      () => isReadOnly() && setChecks(checks() + 1),
+      { defer: true },
+    ),
+  );
   createEffect(
     on([isInDoubt, guildCount, checks, () => session.sessionId], () => {
       if (!isInDoubt()) return void setReadOnly(false);
       let isCurrent = true;
       onCleanup(() => (isCurrent = false));
-      void request<UserProfile>("GET", `/users/${otherId}/profile`).then(
+      void loadProfile(otherId).then(
         (profile) => isCurrent && setReadOnly(profile.mutual_guilds?.length === 0),
         () => isCurrent && setReadOnly(false),
       );

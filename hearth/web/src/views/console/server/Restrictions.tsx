@@ -27,7 +27,8 @@ const subjectOf = ({ kind, subject }: Restriction) => (kind === "setting" && SET
 
 /** Return the fields that differ from the backup, or a setting's value, which arrives as JSON. */
 function detailsOf({ kind, subject, changes }: Restriction): string {
-  if (kind !== "setting") return changes.map((name) => (name === "overwrites" ? text.permissions : name.replaceAll("_", " "))).join(", ");
+  if (kind !== "setting")
+    return changes.map((name) => (name === "overwrites" ? text.permissions : name.replaceAll("_", " "))).join(", ");
   const value = JSON.parse(changes[0] ?? "null") as string | number | boolean | string[] | null;
   if (typeof value === "boolean") return value ? text.on : text.off;
   return SETTINGS[subject]?.options?.[String(value)] ?? String(value ?? "");
