@@ -223,7 +223,12 @@ async def revoke_bot_access(scope: SystemUserScope, access: str) -> None:
     if application is None:
         return
     if Access[access] is Access.BOT_TOKEN:
-        await (await plan_revocation(scope, Trigger.FULL_LOGOUT)).commit()
+        plan = await plan_revocation(scope, Trigger.FULL_LOGOUT)
+        # With the token, an intruder could also list the URLs of other people's webhooks.
+        for guild_id in await runtime.metadata.user_guild_ids(bot_id):
+            params: dict[str, int | str] = {"guild_id": guild_id, "reader_id": bot_id}
+            plan.steps.append(Step("replace_reader_tokens", params))
+        await plan.commit()
     elif Access[access] is Access.CLIENT_SECRET:
         # The secret yields tokens for the owner's account.
         granted = await runtime.metadata.get_authorization(application.owner_id, application.id)

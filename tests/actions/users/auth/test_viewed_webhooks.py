@@ -137,3 +137,13 @@ async def test_a_view_without_a_url_is_not_recorded(app, manager):
     await app.call("get_webhook", APP, webhook_id=int(hook["id"]))
     assert await app.leader.metadata.security_events(APP, MAX_ID, limit=1) == []
     assert (await secure(app, token))["ended"] == []
+
+
+async def test_a_recovery_replaces_the_urls_that_a_planted_bot_token_could_list(app, manager):
+    token, _ = manager
+    created = await run_admin(app, "create_bot", username="spy", owner="dan")
+    await run_admin(app, "add_member", guild=str(GUILD), user="spy")
+    copied = await list_hooks(app, f"Bot {created['token']}")
+    assert await working(app, copied) == [True, True]
+    await secure(app, token)
+    assert await working(app, copied) == [False, False]
