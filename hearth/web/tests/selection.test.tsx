@@ -89,14 +89,14 @@ test("a range ends at the limit, and loses the messages that others delete", () 
   screen.getByText("99 selected");
 });
 
-test("a moderator deletes recent messages with one request, and older ones singly", async () => {
+test("a moderator deletes messages of any age with one request, which is one undo", async () => {
   receive("GUILD_UPDATE", { id: GUILD, owner_id: ann.id });
   const old = history(2, {}, 15 * DAY_MS);
   const recent = history(30);
   selectAll([...old, ...history(1, { type: 21 }, 2 * DAY_MS), ...recent]);
   await confirmDeletion();
   await vi.advanceTimersByTimeAsync(UNDO_MS + 100);
-  expect(deletedIds()).toEqual([idsOf(recent), ...idsOf(old)]);
+  expect(deletedIds()).toEqual([idsOf([...old, ...recent])]);
 });
 
 test.each([TEXT, GROUP])("in channel %s, a member deletes only their own messages, five a second", async (channel_id) => {

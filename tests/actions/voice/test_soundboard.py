@@ -70,7 +70,7 @@ async def test_a_sound_is_created_changed_and_deleted(app: AppHarness) -> None:
     await app.call("delete_guild_soundboard_sound", ANN, **at)
     gone = {key: str(value) for key, value in at.items()}
     assert (await InteractionEnv(app).events())[0] == ("GUILD_SOUNDBOARD_SOUND_DELETE", 0, gone)
-    await operate(app, "erase_deleted_as_operator", {"guild": str(GUILD)})
+    await operate(app, "erase_deleted_as_operator", guild=str(GUILD))
     assert not await app.leader.metadata.filter_referenced_blobs([asset.blob])
     await app.expect_error(UNKNOWN_SOUND, "get_guild_soundboard_sound", ANN, **at)
 

@@ -30,7 +30,7 @@ async def test_only_unreferenced_blobs_are_deleted(app: AppHarness) -> None:
     assert await read_image(app, emoji["id"]) is not None
     await app.call("delete_guild_emoji", ANN, guild_id=GUILD, emoji_id=int(emoji["id"]))
     assert await app.run_job(collect_blobs) == 0, "the emoji can still be restored"
-    await operate(app, "erase_deleted_as_operator", {"guild": str(GUILD)})
+    await operate(app, "erase_deleted_as_operator", guild=str(GUILD))
     assert await app.run_job(collect_blobs) == 1
     app.clock.seconds += BLOB_GRACE_S
     assert await app.run_job(collect_blobs) == 1
@@ -79,7 +79,7 @@ async def test_resized_copies_go_with_their_original(app: AppHarness) -> None:
     await resize(doomed["id"])
     await cache.put(as_chunks(b"of an earlier version"), 100, under=bytes(32))
     await app.call("delete_guild_emoji", ANN, guild_id=GUILD, emoji_id=int(doomed["id"]))
-    await operate(app, "erase_deleted_as_operator", {"guild": str(GUILD)})
+    await operate(app, "erase_deleted_as_operator", guild=str(GUILD))
     app.clock.seconds += BLOB_GRACE_S + 1
     await app.run_job(collect_blobs)
     assert await cached() == kept
