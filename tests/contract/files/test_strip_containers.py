@@ -49,11 +49,17 @@ def cover(kind="jpeg"):
     return still(kind, exif=exif.tobytes())
 
 
-def sound(name, **tags):
+def chapter(index, title):
+    times = {"start": index, "end": index + 1, "time_base": Fraction(1, 10)}
+    return {"id": index + 1, "metadata": {"title": title}, **times}
+
+
+def sound(name, chapters=(), **tags):
     form, codec, options = SOUNDS[name]
     out = io.BytesIO()
     with av.open(out, "w", form, options=options) as file:
         file.metadata.update(title="Location 12", artist="The GPS", **tags)
+        file.set_chapters([chapter(*numbered) for numbered in enumerate(chapters)])
         stream = file.add_stream(codec, 48_000, layout="mono")
         frame = av.AudioFrame("s16", "mono", 9600)
         frame.planes[0].update(random.Random(1).randbytes(19_200))
@@ -186,6 +192,33 @@ def test_subtitles_lose_only_their_coordinates(form, codec, options):
     assert b"[iso: 100] [latitude: 00.0000] [longitude: 00.0000]" in shown
 
 
+def test_compressed_subtitles_lose_only_their_coordinates():
+    out = io.BytesIO()
+    lines = [b"Turn on the GPS at 10.30", FLIGHT_LOG, b"lat: 1.2345 lat: 1.2345", b"x"]
+    # FFmpeg can't compress a track, so its settings take the place of the track's name.
+    name, compression = b"\x53\x6e\x8a" + b"n" * 10, bytes.fromhex("6d808a 624087 503484 42548100")
+    with av.open(out, "w", "matroska", options={"write_crc32": "0"}) as file:
+        stream = file.add_mux_stream("subrip")
+        stream.metadata["title"] = "n" * 10
+        for second, line in enumerate(lines):
+            packet = av.Packet(zlib.compress(line))
+            packet.stream, packet.time_base = stream, Fraction(1)
+            packet.pts, packet.dts, packet.duration = second, second, 1
+            file.mux(packet)
+    with av.open(io.BytesIO(clean(out.getvalue().replace(name, compression)))) as file:
+        shown = [bytes(packet) for packet in file.demux() if packet.size]
+    assert shown == [texts.mask(line) for line in lines] != lines
+
+
+@pytest.mark.parametrize("name", ["mp3", "aiff", "opus", "m4a", "mov", "mka"])
+def test_chapters_lose_only_their_coordinates(name):
+    data = clean(sound(name, chapters=["Dawn", "Owls at 12.3456, 65.4321"]))
+    assert b"3456" not in data
+    with av.open(io.BytesIO(data)) as file:
+        found = [(each["start"] > 0, each["metadata"]["title"]) for each in file.chapters()]
+    assert found == [(False, "Dawn"), (True, "Owls at 00.0000, 00.0000")]
+
+
 def test_the_attachments_of_a_video_lose_their_location():
     out = io.BytesIO()
     with av.open(out, "w", "matroska") as file:
@@ -223,6 +256,15 @@ def test_coordinates_are_masked(text):
 )
 def test_other_numbers_stay(text):
     assert texts.mask(text) == text
+
+
+@pytest.mark.parametrize(
+    "text", [b"<gps>" * 100_000, b"<" + b"gps" * 100_000], ids=["tags", "name"]
+)
+def test_unclosed_xml_is_read_once(text):
+    """Reading the rest again for each repetition would exceed the test's timeout."""
+    data = b"RIFF\0\0\0\0WAVEiXML" + len(text).to_bytes(4, "little") + text
+    assert b"<gps>" not in clean(data)
 
 
 def test_a_png_keeps_what_editors_store():

@@ -21,7 +21,7 @@ _CONTAINERS = frozenset({b"moov", b"trak", b"mdia", b"mpvd"})
 _REMOVED = frozenset({b"free", b"skip", b"sefd", b"Exif", b"xml ", b"brob", b"jumb", b"jbrd"})
 """Padding, where dashcams and editors leave metadata, Samsung's trailer, and JPEG XL's metadata."""
 
-_KEPT_USER_DATA = frozenset(b"name titl chpl kind tagc hnti hinf".split())
+_KEPT_USER_DATA = frozenset(b"name titl kind tagc hnti hinf".split())
 _TEXT_USER_DATA = frozenset(b"\xa9nam \xa9ART \xa9alb \xa9gen \xa9cpy \xa9cmt \xa9des".split())
 
 _PICTURE_TYPES = (b"\0\0\0\x0d", b"\0\0\0\x0e")
@@ -129,8 +129,18 @@ def _user_data_edits(data: FileData, parent: _Box) -> Iterator[Edit]:
             yield from _keyed_tag_edits(data, box)
         elif box.name in _TEXT_USER_DATA:
             yield from texts.edits(data, box.start + 4, box.end)
+        elif box.name == b"chpl":
+            yield from _chapter_edits(data, box)
         elif box.name not in _KEPT_USER_DATA:
             yield from box.to_padding()
+
+
+def _chapter_edits(data: FileData, box: _Box) -> Iterator[Edit]:
+    """Clean the titles in a list of chapters. A time and a length precede each."""
+    pos = box.start + (9 if data[box.start : box.start + 1] == b"\1" else 5)
+    while (start := pos + 9) <= box.end:
+        pos = min(start + data[start - 1], box.end)
+        yield from texts.edits(data, start, pos)
 
 
 def _tag_edits(data: FileData, tag: _Box) -> Iterator[Edit]:

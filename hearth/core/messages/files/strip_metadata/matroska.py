@@ -1,6 +1,7 @@
 """Finds location, time and camera in Matroska and WebM files (RFC 9559)."""
 
 import re
+import zlib
 from collections.abc import Iterator
 
 from hearth.core.messages.files.strip_metadata import embedded, isobmff, texts
@@ -29,6 +30,9 @@ _PRIVATE = re.compile(rb"make|model|creation|date_recorded", re.IGNORECASE)
 """Names of tags that are removed, besides those of a location."""
 
 MAX_DEPTH = 8
+
+MAX_SUBTITLE_BYTES = 1 << 20
+"""Limit on one decompressed subtitle."""
 
 
 def edits(data: FileData) -> list[Edit]:
@@ -85,9 +89,24 @@ def _block_edits(data: FileData, start: int, end: int, logs: dict[int, bool]) ->
     number = int.from_bytes(data[start : start + width]) & (1 << 7 * width) - 1
     content = start + width + 3  # A time and flags follow the track's number.
     if logs.get(number):
-        yield from texts.edits(data, content, end)
+        yield from _subtitle_edits(data, content, end)
     elif number in logs:
         yield content, end, b""
+
+
+def _subtitle_edits(data: FileData, start: int, end: int) -> Iterator[Edit]:
+    """Clean one subtitle. Its track may be compressed, and no plain text is valid zlib data."""
+    inflater = zlib.decompressobj()
+    try:
+        text = inflater.decompress(data[start:end], MAX_SUBTITLE_BYTES)
+    except zlib.error:
+        text = b""
+    if not inflater.eof:
+        yield from texts.edits(data, start, end)
+    elif (masked := texts.mask(text)) != text:
+        # Players ignore the zeros that follow. A subtitle that no longer fits becomes blank.
+        packed = zlib.compress(masked, level=9)
+        yield start, end, packed if len(packed) <= end - start else zlib.compress(b" ")
 
 
 def _attachment_edits(data: FileData, start: int, end: int) -> Iterator[Edit]:

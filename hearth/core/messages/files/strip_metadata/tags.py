@@ -102,6 +102,8 @@ def _clean_frame(name: bytes, flags: int, content: bytes, version: int) -> bytes
         text = value[1:].decode(_ID3_ENCODINGS.get(value[:1], "latin-1"), "replace")
         if texts.is_location_name(text.partition("\0")[0].encode()):
             return None
+    if name == b"CHAP":  # A chapter has its own title and image.
+        return prefix + texts.mask(clean_attachment(value))
     is_text = name.startswith((b"T", b"W", b"COM", b"USLT", b"ULT"))
     return prefix + (texts.mask(value) if is_text else clean_attachment(value))
 

@@ -21,9 +21,12 @@ _COORDINATES = re.compile(
     rb"|G[PN](?:RMC|GGA|GLL),[^\r\n\0]*"
 )
 
-_XML_NAME = rb"(?:(?!xmlns:)[\w-]+:)?(?:\w*?(?:" + _NAME + rb")\w*|City|State|Country(?:Code)?)"
+# Names are bounded, and an unclosed element ends with the text. Otherwise, the cost is quadratic.
+_XML_NAME = (
+    rb"(?:(?!xmlns:)[\w-]+:)?(?:\w{0,64}?(?:" + _NAME + rb")\w{0,64}|City|State|Country(?:Code)?)"
+)
 _XML_FIELD = re.compile(
-    rb"<(" + _XML_NAME + rb")(?:\s[^<>]*?)?(?:/>|>.*?</\1\s*>)"
+    rb"<(" + _XML_NAME + rb")(?:\s[^<>]*?)?(?:/>|>.*?(?:</\1\s*>|\Z))"
     rb"|\s" + _XML_NAME + rb"\s*=\s*(?:\"[^\"]*\"|'[^']*')",
     re.IGNORECASE | re.DOTALL,
 )
