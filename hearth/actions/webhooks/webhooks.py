@@ -218,7 +218,8 @@ async def replace_reader_tokens(scope: GuildLeaderScope, reader_id: int) -> None
     webhooks = [
         replace(webhook, recovered_ids=(*webhook.recovered_ids, reader_id))
         for webhook in await runtime.metadata.list_stored_webhooks(aggregate.id)
-        if webhook.application_id is None  # No user sees an application's token.
+        # No user sees an application's token, but a bot sees those of the webhooks that it created.
+        if webhook.application_id is None or webhook.application_id == webhook.user_id == reader_id
     ]
     if (snapshot := aggregate.snapshot) is None:
         await runtime.write(webhooks)

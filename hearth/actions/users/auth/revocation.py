@@ -224,7 +224,7 @@ async def revoke_bot_access(scope: SystemUserScope, access: str) -> None:
         return
     if Access[access] is Access.BOT_TOKEN:
         plan = await plan_revocation(scope, Trigger.FULL_LOGOUT)
-        # With the token, an intruder could also list the URLs of other people's webhooks.
+        # With the token, an intruder could also create webhooks, and list other people's.
         for guild_id in await runtime.metadata.user_guild_ids(bot_id):
             params: dict[str, int | str] = {"guild_id": guild_id, "reader_id": bot_id}
             plan.steps.append(Step("replace_reader_tokens", params))

@@ -147,3 +147,17 @@ async def test_a_recovery_replaces_the_urls_that_a_planted_bot_token_could_list(
     assert await working(app, copied) == [True, True]
     await secure(app, token)
     assert await working(app, copied) == [False, False]
+
+
+async def test_a_recovery_replaces_the_url_that_a_planted_bot_token_created(app, manager):
+    token, _ = manager
+    created = await run_admin(app, "create_bot", username="spy", owner="dan")
+    await run_admin(app, "add_member", guild=str(GUILD), user="spy")
+    bot_token, body = f"Bot {created['token']}", {"name": "Planted"}
+    planted = await call_with_token(app, bot_token, "create_webhook", body, channel_id=TEXT)
+    await create_application(app)
+    await add_bot(app, ANN, P.MANAGE_WEBHOOKS)
+    unrelated = await app.call("create_webhook", APP, {"name": "Bot"}, channel_id=TEXT)
+    await secure(app, token)
+    fresh = await app.call("get_webhook", int(created["user_id"]), webhook_id=int(planted["id"]))
+    assert await working(app, [planted, fresh, unrelated]) == [False, True, True]
