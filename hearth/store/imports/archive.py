@@ -183,7 +183,8 @@ def _open_container(path: Path) -> ArchiveContainer:
             start = os.read(file, 2)
         finally:
             os.close(file)
-        if start == b"PK":
+        # A download that fails at once leaves an empty file.
+        if start == b"PK" or (not start and path.suffix.lower() == ".zip"):
             return ZipContainer(path)
     except FileNotFoundError:
         raise ImportSourceError("export_missing", printable_filename(path.name)) from None

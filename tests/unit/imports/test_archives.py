@@ -142,7 +142,7 @@ async def test_a_torn_or_damaged_zip_is_rejected(tmp_path: Path, stream: bool) -
         packed.writestr("inner.zip", inner)
     cut_after_inner = nested.getvalue().partition(inner)[0] + inner
     zeroed = data[:100_000] + bytes(9) + data[100_009:]
-    for broken in data[:-30], data[:40_000], zeroed, cut_after_inner:
+    for broken in data[:-30], data[:40_000], zeroed, cut_after_inner, b"":
         with pytest.raises(ImportSourceError, match="zip_torn"):
             await check(tmp_path, broken)
 
