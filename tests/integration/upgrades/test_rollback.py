@@ -23,6 +23,8 @@ from hearth.commands.config import load_config
 from hearth.commands.doctor.upgrades import check_versions
 from hearth.core.moderation.retention.models import GRACE_MS, MIN_WALL_MS
 from hearth.core.operator.releases import MIN_ROLLBACK_FORMAT
+from hearth.core.ports.errors import StorageOpenError
+from hearth.server.backups.recovery import find_rollback_target
 from hearth.server.bootstrap import open_runtime
 from hearth.server.storage.files import open_files
 from hearth.server.upgrades.snapshot_expiry import run_snapshot_expiry
@@ -32,6 +34,7 @@ from hearth.store.sql.migrate import load_migrations, migrate
 from hearth.store.sql.postgres_connection import connect, parse_postgres_url
 from hearth.store.sql.postgres_copy import copy_from_sqlite
 from hearth.store.suspicion import SUSPICION_FILE
+from hearth.store.upgrades.executable import Executable, PreviousVersion
 from hearth.store.upgrades.snapshot import SCRATCH_DIR, read_last_upgrade
 from tests.support import earlier_versions, fork_server
 from tests.support.cli import hearth, hearth_in_terminal
@@ -99,6 +102,26 @@ async def test_an_older_snapshot_is_only_a_backup(tmp_path: Path, schema: str) -
     assert (content_hashes(data), names(data)) == (new, files)
     good(hearth("admin", "restore", data / "upgrades/snapshot", "--data", tmp_path / "other"))
     assert content_hashes(tmp_path / "other") == old
+
+
+@pytest.mark.parametrize("schema", [TOO_OLD[-1], ROLLBACK_SCHEMAS[0]])
+async def test_the_console_rolls_back_only_to_a_recent_format(
+    tmp_path: Path, schema: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    data = earlier_versions.from_dump(tmp_path / "data", schema)
+    config = load_config(None, str(data))
+    async with open_runtime(config):
+        pass
+    record = read_last_upgrade(data)
+    assert record is not None
+    previous = PreviousVersion("0.1.0", record.before, sha256="", successor="")
+    monkeypatch.setenv("HEARTH_EXECUTABLE", str(tmp_path / "hearth"))
+    monkeypatch.setattr(Executable, "previous", lambda _: previous)
+    if schema in TOO_OLD:
+        with pytest.raises(StorageOpenError, match=r"cannot be rolled back.*hearth admin restore"):
+            find_rollback_target(config)
+    else:
+        assert find_rollback_target(config)[1] == previous
 
 
 @pytest.mark.parametrize("schema", ROLLBACK_SCHEMAS)
