@@ -189,7 +189,7 @@ async def reinstate_owner(scope: GuildScope, user_id: int) -> None:
         )
 
 
-@operation(name="revoke_hidden_access")
+@operation()
 async def revoke_hidden_access(scope: GuildLeaderScope, guild_id: int) -> None:
     """Delete an `invite`, a `webhook` or a `bot`, so that it doesn't come back with its guild."""
     params = scope.params

@@ -16,6 +16,7 @@ from typing import Any, BinaryIO
 import msgspec
 from msgspec import Struct
 
+from hearth.core.batches import batched
 from hearth.core.imports.foreign import (
     ForeignBan,
     ForeignChannel,
@@ -254,9 +255,7 @@ async def _serve(requests: BinaryIO, responses: BinaryIO) -> None:
         except ImportSourceError as failure:
             responses.write(_encode_frame(failure))
         else:
-            responses.writelines(
-                _encode_frame(items[i : i + FRAME_ITEMS]) for i in range(0, len(items), FRAME_ITEMS)
-            )
+            responses.writelines(map(_encode_frame, batched(items, FRAME_ITEMS)))
             responses.write(_encode_frame(_End(source.take_losses())))
         responses.flush()
 

@@ -395,7 +395,7 @@ async def _load_rename(runtime: Runtime, user_id: int) -> list[Grant]:
         return []
     name = change.detail or ""
     holder = await runtime.metadata.user_by_skeleton(change.skeleton)
-    # A node of an earlier version, or a restore, may have given the name to somebody else.
+    # A node of version 0.2.0, or a restore, may have given the name to somebody else.
     if holder is not None and (holder.id != user_id or holder.username == name):
         return []
     grant = Grant(

@@ -3,6 +3,7 @@
 from collections.abc import Callable, Sequence
 from itertools import count
 
+from hearth.core.batches import batched
 from hearth.core.bots.components.forms import MAX_COMPONENTS, ButtonStyle, ComponentType
 from hearth.core.bots.components.serialization import (
     Json,
@@ -33,8 +34,7 @@ def with_buttons(message: Message, menu: RoleMenu) -> bytes:
     """
     kept = _without(_decode(message), lambda item: _is_role_menu_button(item) or _is_dead(item))
     ids = count(max((item["id"] for _, item in walk_stored(kept)), default=0) + 1)
-    for start in range(0, len(menu.options), BUTTONS_PER_ROW):
-        options = menu.options[start : start + BUTTONS_PER_ROW]
+    for options in batched(menu.options, BUTTONS_PER_ROW):
         row: Json = {"type": int(ComponentType.ACTION_ROW), "id": next(ids)}
         row["components"] = [_build_button(option, next(ids)) for option in options]
         kept.append(row)
