@@ -106,7 +106,6 @@ async def test_a_passkey_logs_in_and_confirms(browser: Browser, server: Server) 
     await page.get_by_label("New owner").fill("bob")
     await page.get_by_role("option", name="bob").click()
     await dialog.get_by_label("to confirm").fill("Den")
-    await dialog.get_by_label("Current password").fill(PASSWORD)
     await press(page, "Transfer")
     await expect(page.get_by_label("New owner")).to_have_count(0)
     assert faults_of(ann) == []

@@ -42,6 +42,7 @@ OPERATOR_FIELDS: dict[str, Any] = {
     "emoji": "{emoji}",
     "file_days": None,
     "guild": "{guild}",
+    "lift": False,
     "message": "{message}",
     "message_days": 30,
     "name": "{name}",
@@ -177,6 +178,9 @@ for _job in ("expiry", "polls", "reminders", "scheduled-events", "scheduled-mess
 # Steps that the server takes later, or for another process
 for _name in ("fetch_member_ids", "judge_newcomers", "sweep_authors", "sweep_banned"):
     use(_name, by="system", **IN_GUILD)
+for _name in ("announce_role_invites", "move_guild_deadlines"):
+    use(_name, by="system", **IN_GUILD)
+use("replace_reader_tokens", by="system", reader_id="{owner}", **IN_GUILD)
 use("delete_abandoned_channel", by="system", given="abandoned_channel", **IN_GUILD)
 for _name in ("find_presence", "forget_channel_settings", "is_connected"):
     use(_name, by="system", user_id="{user}")

@@ -7,7 +7,9 @@ LINEAR = {
     "It erases or loads the whole community.": """
         erase_guild_as_operator, restore_guild_as_operator
     """,
-    "It reads all data.": "check_storage, compact_storage, export_guild, measure_guild",
+    "It reads all data.": """
+        check_storage, compact_storage, export_guild, measure_guild, send_backup
+    """,
     "Without Cassandra's index, finding a user's messages takes a pass over the log.": """
         create_harvest, export_user, delete_user purge
     """,
@@ -50,7 +52,7 @@ LINEAR = {
 SCANNED_TABLES = {
     "It has a row for each piece of unfinished work.": """
         author_sweeps, ban_sweeps, cursors, deleted_channels, guild_exports, harvests, imports,
-        objections, open_polls, outbox, owner_actions
+        kept_restrictions, objections, open_polls, outbox, owner_actions
     """,
     "It has few rows.": """
         alerts, applications, links, origins, retention_rules, signing_keys, state
@@ -93,6 +95,7 @@ UNMEASURED = {
         send_voice_remote_signal, set_voice_remote_activity, start_passkey_signup,
         take_account_back, verify_email
     """,
+    "It needs a restored backup.": "lift_guild_restriction, store_kept_restrictions",
     "It wraps an operation that is measured.": "call_in_console, export_guild_for_download",
     "It keeps the state of a call in memory, by its ID.": """
         adopt_voice, end_blocked_call, end_call, end_ringing, enter_voice, find_voice_node,
@@ -115,7 +118,8 @@ UNMEASURED = {
         create_incoming_webhook, delete_damaged_message, deliver_crosspost, find_archive_links,
         forget_upload, get_archive_file, lease_upload, mark_cases_seen, put_upload, record_push,
         renew_password_hash, restrict_guild, save_login_claim, settle_reminders, summarize_missed,
-        sync_copy, time_out_caught, use_passkey
+        sync_copy, time_out_caught, use_passkey, move_poll_end, revoke_application_url,
+        revoke_planted_invite, revoke_planted_webhook
     """,
     "It is a step for one channel or community, in a situation that no case creates.": """
         cancel_retention_rules, delete_messages_of, delete_orphaned_messages, enable_expressions,
