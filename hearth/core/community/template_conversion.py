@@ -118,7 +118,7 @@ def without_private_channels(content: TemplateGuild, snapshot: Snapshot) -> Temp
     """Leave out the channels that a member without roles couldn't see then, or can't see now."""
     is_open = partial(is_open_to_everyone, snapshot, needs=P.VIEW_CHANNEL)
     # A template has no real IDs, so names must do.
-    hidden_names = {item.name for item in snapshot.channels.values() if not is_open(item.id)}
+    hidden_names = {item.name for item in snapshot.channels.values()}
     hidden_names -= {item.name for item in snapshot.channels.values() if is_open(item.id)}
     channels = [
         item
