@@ -4,25 +4,34 @@
 """
 
 import pytest
+from msgspec.structs import replace
 
-from hearth.actions.users.auth.one_time_links import create_one_time_link
+from hearth.actions.users.auth.grants import Grant
+from hearth.actions.users.auth.one_time_links import create_one_time_link, hash_link_code
+from hearth.actions.users.auth.password_reset import set_password, take_account_back
 from hearth.actions.users.email_queue import send_due_emails
+from hearth.core.errors import ACCOUNT_DISABLED, INVALID_LINK, SSO_REQUIRED, ApiError
+from hearth.core.ids import created_ms
 from hearth.core.notifications.email.models import KnownDevice
 from hearth.core.oauth.models import Authorization, AuthorizationCode
-from hearth.core.users.auth.access import RECENT_DAYS
-from hearth.core.users.models import User
+from hearth.core.operations import SYSTEM
+from hearth.core.users.auth.access import RECENT_DAYS, Access
+from hearth.core.users.auth.models import NewPassword
+from hearth.core.users.models import Credential, User
 from hearth.core.users.usernames import skeleton
+from hearth.runtime.dispatch import dispatch
 from tests.support.actions.accounts import (
     add_passkey,
     call_with_token,
     enable_totp,
+    expect_error,
     log_in,
     passkey_login_body,
     register,
     totp_code,
 )
-from tests.support.actions.app import ANN, BOB, TEXT
-from tests.support.actions.console import run_admin
+from tests.support.actions.app import ANN, BOB, GUILD, TEXT
+from tests.support.actions.console import ConsoleClient, run_admin
 from tests.support.actions.email import ADDRESS, box, register_confirmed
 from tests.support.actions.intruder import (
     DAY_S,
@@ -33,6 +42,7 @@ from tests.support.actions.intruder import (
     succeeds,
     take_back_code,
 )
+from tests.support.actions.oauth import APP, add_bot, create_application
 from tests.support.actions.sso import club, user_id
 from tests.support.harness import poll_until
 from tests.support.services.smtp import link_in
@@ -194,6 +204,51 @@ async def test_the_first_link_of_a_new_account_is_its_signup(app):
         await add_passkey(app, result["token"], NEW_PASSWORD)
 
 
+@pytest.mark.parametrize("state", ["password", "passkey", "provider", "a day old"])
+async def test_a_reset_of_any_other_account_is_no_signup(app, club, state):
+    club.configure()
+    metadata = app.leader.metadata
+    if state == "provider":
+        await club.log_in()
+    elif state == "a day old":
+        await run_admin(app, "create_user", username="dan")
+        app.clock.seconds += DAY_S + 1
+    else:
+        token = await register(app, "dan")
+    dan = await user_id(app)
+    if state == "passkey":  # As after a sign-up with a passkey, which has no entry in the history.
+        await add_passkey(app, token)
+        entries = await metadata.security_changes(dan, ["passkey_added"], 0)
+        await app.leader.write([Credential(user_id=dan, password_hash="")], entries)
+    token = (await reset(app, await link(app, "reset", dan)))["token"]
+    await add_passkey(app, token, NEW_PASSWORD)
+    ended = (await reset(app, await link(app, "reset", dan)))["ended"]
+    assert [item["type"] for item in ended] == ["passkey"]
+    history = (await run_admin(app, "list_user_history", user="dan"))["events"]
+    assert [event["detail"] for event in history].count("signup") == 1
+
+
+@pytest.mark.parametrize(("age_s", "kept"), [(60, 0), (MONTH_S, 1)])
+async def test_an_entry_that_names_no_passkey_may_be_about_any_recent_one(app, age_s, kept):
+    owner = await register(app, "dan")
+    dan = await user_id(app)
+    await add_passkey(app, await new_session(app))
+    app.clock.seconds += age_s
+    await add_passkey(app, owner)
+    entries = await app.leader.metadata.security_changes(dan, ["passkey_added"], 0)
+    await app.leader.write([], entries)
+    await app.leader.write([replace(entry, target_id=None) for entry in entries])
+    await reset(app, await link(app, "reset", dan))
+    assert len(await app.leader.metadata.passkeys(dan)) == kept
+
+
+def test_access_is_suspect_if_any_session_but_the_first_may_have_added_it():
+    first_id = 1
+    now_ms = created_ms(first_id)
+    grant = Grant(access=Access.PASSKEY, added_at_ms=now_ms, session_ids={first_id, 2})
+    assert grant.is_suspect(first_id, now_ms)
+
+
 @pytest.mark.parametrize("way", ["secure", "operator secure"])
 async def test_securing_on_the_first_day_suspects_the_first_session(app, box, way):
     token = await register_confirmed(app, box)
@@ -214,6 +269,44 @@ async def test_a_communitys_links_stay_if_nobody_has_logged_in_before_them(app, 
     await call_with_token(app, owner, "create_channel_invite", channel_id=TEXT)
     await new_session(app)
     assert await recover(app, box, "email", dan, owner) == set()
+
+
+async def test_a_recovery_ends_a_lone_secret_and_invites_that_have_yet_to_expire(app, box):
+    await register(app, "dan")
+    dan = await own_guild(app)
+    intruder = await new_session(app)
+    id = int((await call_with_token(app, intruder, "create_application", {"name": "spy"}))["id"])
+    await call_with_token(app, intruder, "reset_application_secret", PROOF, application_id=id)
+    planted = {("bot", "spy")}
+    for max_age in 600, 3600:
+        body = {"max_age": max_age}
+        invite = await call_with_token(
+            app, intruder, "create_channel_invite", body, channel_id=TEXT
+        )
+        planted.add(("invite", invite["code"]))
+    assert await recover(app, box, "link", dan, None) == planted
+    assert (await app.leader.metadata.get_application(id)).secret_hash is None
+    assert await app.leader.metadata.list_invites_by_user(dan) == []
+
+
+@pytest.mark.parametrize("is_deleted", [False, True])
+async def test_a_recovery_keeps_what_gives_an_intruder_nothing(app, box, is_deleted):
+    await register(app, "dan")
+    dan = await own_guild(app)
+    intruder = await new_session(app)
+    app.principals[dan] = await app.entry.tokens.authenticate(intruder)
+    await create_application(app, owner_id=dan)  # Its redirect URLs are older than the history.
+    await add_bot(app, dan, 0)
+    hook = await call_with_token(app, intruder, "create_webhook", {"name": "News"}, channel_id=TEXT)
+    snapshot = await app.snapshot()
+    without_url = replace(snapshot.webhooks[int(hook["id"])], token_hash=b"")
+    taken_over = replace(snapshot.integrations[APP], user_id=ANN)
+    aggregate = await app.leader.load_aggregate(GUILD)
+    async with aggregate.call_state.lock:
+        await app.leader.commit(aggregate, save=[without_url, taken_over])
+    if is_deleted:
+        await run_admin(app, "delete_guild_as_operator", guild="Den")
+    assert await recover(app, box, "link", dan, None) == set()
 
 
 async def test_a_planted_redirect_url_takes_the_logins_that_it_collected_along(app):
@@ -243,6 +336,26 @@ async def test_a_planted_redirect_url_takes_the_logins_that_it_collected_along(a
     assert [user for user in (ANN, BOB, eve) if await metadata.get_authorization(user, id)] == [ANN]
 
 
+async def test_a_planted_url_leaves_the_owners_other_application_alone(app):
+    owner = await register(app, "dan")
+    body = {"redirect_uris": ["https://wiki.example/back"]}
+    ids = []
+    for name in "old", "new":
+        app.clock.seconds += MONTH_S
+        id = int((await call_with_token(app, owner, "create_application", {"name": name}))["id"])
+        await call_with_token(app, owner, "update_application", body, application_id=id)
+        ids.append(id)
+    now_ms = app.leader.wall_ms()
+    login = Authorization(
+        user_id=ANN, application_id=ids[0], scopes=("identify",), created_at_ms=now_ms + 1000
+    )
+    await app.leader.write([login])
+    await call_with_token(app, owner, "secure_my_account", SECURE)
+    metadata = app.leader.metadata
+    assert [len((await metadata.get_application(id)).user_urls) for id in ids] == [1, 0]
+    assert await metadata.get_authorization(ANN, ids[0]) == login
+
+
 async def test_a_new_password_is_no_recovery_and_keeps_the_known_devices(app):
     token = await register(app, "dan")
     device = KnownDevice(user_id=await user_id(app), hash=b"laptop", seen_at_ms=1)
@@ -265,6 +378,55 @@ async def test_an_operator_removes_an_old_authenticator_by_choice(app):
     app.clock.seconds += MONTH_S
     await run_admin(app, "recover_user", user="dan", remove={"second_factor": True})
     assert await app.leader.metadata.second_factor(await user_id(app)) is None
+
+
+@pytest.mark.parametrize("reason", ["suspended", "SSO only", "SSO only, from the console"])
+async def test_a_refused_reset_changes_nothing(app, reason):
+    await register(app, "dan")
+    code = await link(app, "forgot", await user_id(app))
+    if "console" in reason:
+        console = await ConsoleClient.open(app, "olga")
+        code = (await console.call("create_reset_link", user="dan"))["link"].partition("=")[2]
+    if reason == "suspended":
+        await run_admin(app, "suspend_user", user="dan")
+    for runtime in app.entry, *app.leaders:
+        runtime.settings.sso_only = reason != "suspended"
+    error = ACCOUNT_DISABLED if reason == "suspended" else SSO_REQUIRED
+    body = {"token": code, "password": NEW_PASSWORD}
+    await expect_error(app, error, None, "reset_password", body)
+    assert await is_usable(app, code)
+
+
+@pytest.mark.parametrize("state", ["disabled", "suspended"])
+async def test_a_suspended_account_gets_no_reset_link(app, box, state):
+    token = await register_confirmed(app, box)
+    if state == "disabled":
+        await call_with_token(app, token, "disable_my_account", PROOF)
+    else:
+        await run_admin(app, "suspend_user", user="dan")
+    await call_with_token(app, None, "forgot_password", {"login": "dan"})
+    for leader in app.leaders:
+        await leader.tasks.wait("forgot-mail")
+    assert bool(await app.leader.metadata.one_time_links("forgot")) == (state == "disabled")
+
+
+@pytest.mark.parametrize("handler", [set_password, take_account_back])
+async def test_a_reset_that_waited_for_the_lock_checks_its_link_again(app, box, handler):
+    await confirm_address(app, box, await register_confirmed(app, box), EVIL)
+    dan = await user_id(app)
+    code = await take_back_code(app, box)
+    if handler is set_password:
+        code = await link(app, "reset", dan)
+    request = NewPassword(link=hash_link_code(code), password_hash="planted", code=None)
+
+    async def expect_refusal(id):
+        with pytest.raises(ApiError) as caught:
+            await dispatch(app.entry, handler, SYSTEM, {"user_id": id}, request)
+        assert caught.value.error is INVALID_LINK
+
+    await expect_refusal(BOB)
+    await reset(app, code)
+    await expect_refusal(dan)
 
 
 # The second factor
@@ -312,6 +474,33 @@ async def test_an_intruders_mailbox_cannot_undo_the_owners_new_factor(app, box):
     owner = (await enable_totp(app, owner))["token"]
     await confirm_address(app, box, owner, EVIL)
     assert (await reset(app, await link(app, "forgot", await user_id(app))))["mfa"]
+
+
+@pytest.mark.parametrize("address", [None, EVIL])
+async def test_an_address_from_before_a_new_factor_cannot_undo_it(app, box, address):
+    owner = await register_confirmed(app, box, address=EVIL)
+    await confirm_address(app, box, owner, ADDRESS)
+    app.clock.seconds += 2 * DAY_S
+    owner = (await enable_totp(app, owner))["token"]
+    if address is None:
+        await call_with_token(app, owner, "update_my_user", PROOF | {"email": None})
+    else:
+        await confirm_address(app, box, owner, address)
+    assert (await reset(app, await link(app, "forgot", await user_id(app))))["mfa"]
+
+
+@pytest.mark.parametrize("factor", ["none", "planted", "without codes"])
+async def test_only_a_factor_that_stays_gets_backup_codes(app, factor):
+    token = await register(app, "dan")
+    dan = await user_id(app)
+    if factor == "planted":
+        token = (await enable_totp(app, await new_session(app)))["token"]
+        await call_with_token(app, token, "regenerate_backup_codes", PROOF | {"regenerate": True})
+    elif factor == "without codes":
+        await enable_totp(app, token)
+        await app.leader.write([], await app.leader.metadata.recovery_codes(dan))
+    result = await reset(app, await link(app, "reset", dan))
+    assert ("backup_codes" in result) == (factor == "without codes")
 
 
 async def add_recovery_key(app, token):
@@ -375,6 +564,22 @@ async def test_an_older_session_or_an_operator_cancels_the_link(app, box, way):
     assert not await is_usable(app, code)
 
 
+async def test_taking_an_account_back_reports_the_intruders_address(app, box):
+    _, _, code = await replace_recent_address(app, box)
+    ended = (await reset(app, code))["ended"]
+    assert ("email", EVIL) in [(item["type"], item["name"]) for item in ended]
+
+
+async def test_securing_ends_a_recent_address_that_has_no_entry_in_the_history(app, box):
+    await register_confirmed(app, box)
+    dan = await user_id(app)
+    metadata = app.leader.metadata
+    await app.leader.write([], await metadata.security_changes(dan, ["email_changed"], 0))
+    app.clock.seconds += SETTLED_S
+    assert await recover(app, box, "secure", dan, await new_session(app)) == {("email", ADDRESS)}
+    assert await metadata.former_addresses(dan) == []
+
+
 async def test_a_reset_by_email_keeps_its_own_recent_address(app, box):
     await register(app, "dan")
     await confirm_address(app, box, await new_session(app), ADDRESS)
@@ -432,16 +637,57 @@ async def test_an_earlier_rename_stays_if_it_is_the_owners(app, renamer):
         assert await name_of(app, dan) == ("daniel" if renamer in ("first", "old") else "dan")
 
 
-@pytest.mark.parametrize("case", ["taken", "renamed back"])
+async def test_the_first_days_rename_stays_if_the_first_session_is_stolen_later(app):
+    token = await register(app, "dan")
+    dan = await user_id(app)
+    await rename(app, token, "daniel")
+    app.clock.seconds += 2 * DAY_S
+    await rename(app, token, "other")
+    await reset(app, await link(app, "reset", dan))
+    assert await name_of(app, dan) == "daniel"
+
+
+async def test_securing_on_the_first_day_undoes_the_first_sessions_rename(app, box):
+    token = await register(app, "dan")
+    dan = await user_id(app)
+    await rename(app, token, "other")
+    assert await recover(app, box, "secure", dan, token) == {("username", "dan")}
+
+
+async def test_a_recovery_undoes_no_old_rename_and_nobody_elses(app):
+    await register(app, "dan")
+    dan = await user_id(app)
+    token = await new_session(app)
+    await rename(app, token, "daniel")
+    app.clock.seconds += MONTH_S
+    await rename(app, token, "other")
+    await rename(app, await register(app, "eve"), "evelyn")
+    await reset(app, await link(app, "reset", dan))
+    assert await name_of(app, dan) == "daniel"
+
+
+async def test_a_second_recovery_undoes_a_second_rename(app):
+    token = await register(app, "dan")
+    dan = await user_id(app)
+    app.clock.seconds += 2 * DAY_S
+    await rename(app, token, "first")
+    token = (await reset(app, await link(app, "reset", dan)))["token"]
+    body = {"password": NEW_PASSWORD, "username": "second"}
+    await call_with_token(app, token, "update_my_user", body)
+    await reset(app, await link(app, "reset", dan))
+    assert await name_of(app, dan) == "dan"
+
+
+@pytest.mark.parametrize("case", ["taken", "lookalike", "renamed back"])
 async def test_a_recovery_works_if_there_is_no_username_to_restore(app, case):
     await register(app, "dan")
     dan = await user_id(app)
     intruder = await new_session(app)
     await rename(app, intruder, "other")
-    if case == "taken":
-        await app.leader.save(
-            [User(id=app.leader.make_id(), username="dan", skeleton=skeleton("dan"))]
-        )
-    else:
+    if case == "renamed back":
         await rename(app, intruder, "dan")
+    else:
+        name = "dan" if case == "taken" else "Dan"
+        holder = User(id=app.leader.make_id(), username=name, skeleton=skeleton("dan"))
+        await app.leader.save([holder])
     assert (await reset(app, await link(app, "reset", dan)))["ended"] == []

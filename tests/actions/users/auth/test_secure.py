@@ -251,6 +251,18 @@ async def test_logging_out_all_others_also_ends_what_a_departed_session_has_plan
     assert not await use_token(app, granted)
 
 
+async def test_a_later_consent_does_not_hide_an_intruders_authorization(app):
+    owner = await register(app, "dan")
+    await create_application(app)
+    intruder = await second_session(app)
+    app.principals[2] = await app.entry.tokens.authenticate(intruder)
+    granted = await obtain_tokens(app, 2, "identify")
+    app.principals[2] = await app.entry.tokens.authenticate(owner)
+    await obtain_tokens(app, 2, "identify")
+    await log_out(app, owner, intruder, **PROOF)
+    assert not await use_token(app, granted)
+
+
 async def test_a_long_standing_bot_may_move_its_own_endpoint(app, monkeypatch):
     monkeypatch.setattr(applications, "verify_endpoint", AsyncMock())
     token = await register(app, "dan")
@@ -324,6 +336,13 @@ async def test_the_review_removes_the_planted_ways_in(app, box):
     assert not (await app.entry.tokens.authenticate(token)).mfa
     assert not await succeeds(log_in_with(app, device))
     assert await take_back_code(app, box) == ""
+
+
+async def test_removing_an_address_ends_no_session(app, box):
+    token = await register_confirmed(app, box)
+    other = await second_session(app)
+    await remove(app, token, (await review(app, token))[0])
+    assert await is_valid(app, other)
 
 
 @pytest.mark.parametrize("way", ["settings", "review", "operator"])

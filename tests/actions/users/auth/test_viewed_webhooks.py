@@ -77,6 +77,18 @@ async def test_a_reset_replaces_them_only_after_a_new_login_has_looked(app, mana
     assert await working(app, hooks) == [not is_new_login] * 2
 
 
+async def test_a_reset_keeps_the_urls_of_a_community_where_no_new_login_has_looked(app, manager):
+    token, hooks = manager
+    await list_hooks(app, token)
+    newer = (await log_in(app, "dan", PASSWORD))["token"]
+    other = await call_with_token(app, newer, "create_my_guild", {"name": "Other"})
+    channel_id = int(other["system_channel_id"])
+    await call_with_token(app, newer, "create_webhook", {"name": "New"}, channel_id=channel_id)
+    await call_with_token(app, newer, "get_guild_webhooks", guild_id=int(other["id"]))
+    await reset(app)
+    assert await working(app, hooks) == [True, True]
+
+
 async def test_a_second_recovery_replaces_them_again(app, manager):
     token, _ = manager
     await list_hooks(app, token)
