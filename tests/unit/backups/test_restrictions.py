@@ -43,11 +43,38 @@ HIDE = (
     f"INSERT INTO owner_actions VALUES (8, {GUILD}, {ANN}, 1, 1);"
 )
 DELETE_ROLE = f"DELETE FROM roles WHERE id = {ROLE};"
+RENAME = "UPDATE guilds SET name = 'new'; UPDATE channels SET name = 'new';"
+
+OTHER_GUILD, NEWCOMER = 6, 5
+ADD_GUILD = f"""
+    INSERT INTO guilds (id, name, owner_id) VALUES ({OTHER_GUILD}, 'other', {ANN});
+    INSERT INTO members (guild_id, user_id, joined_at_ms)
+    VALUES ({OTHER_GUILD}, {ANN}, 1), ({OTHER_GUILD}, {BOB}, 1);
+"""
+ADD_USER = f"INSERT INTO users (id, username) VALUES ({NEWCOMER}, 'new');"
+ADD_BOT = f"INSERT INTO members (guild_id, user_id, joined_at_ms) VALUES ({GUILD}, {BOT}, 1);"
 
 
 def overwrite(id: int, *, allow: int = 0, deny: int = 0) -> str:
     value = {"id": id, "type": int(id == BOB), "allow": allow, "deny": deny}
     return f"UPDATE channels SET overwrites = '{compact([value])}' WHERE id = {TEXT};"
+
+
+def sanctions(guild_id: int, user_id: int) -> str:
+    """Return the statements that time a user out and ban them."""
+    return (
+        f"INSERT INTO bans (guild_id, user_id, id) VALUES ({guild_id}, {user_id}, 5);"
+        f"INSERT INTO departures VALUES ({guild_id}, {user_id}, 1, 0, 0, 0, {FUTURE}, 0);"
+        + timeout_entry(guild_id, user_id)
+    )
+
+
+def timeout_entry(guild_id: int, user_id: int) -> str:
+    changes = compact([{"key": "communication_disabled_until"}])
+    return (
+        "INSERT INTO audit_log (id, guild_id, action_type, target_id, changes)"
+        f" VALUES (5, {guild_id}, 24, {user_id}, '{changes}');"
+    )
 
 
 def compact(value: object) -> str:
@@ -123,7 +150,15 @@ CHANGES = {
         overwrite(BOB, allow=1, deny=2),
         f"{KICK} {BAN} {overwrite(BOB, deny=2)}",
     ),
+    "ban with an allow": (
+        overwrite(BOB, allow=1),
+        f"{KICK} {BAN} UPDATE channels SET overwrites = '[]'",
+    ),
     "kick": ("", KICK),
+    "departure from one of two": (
+        ADD_GUILD,
+        f"DELETE FROM members WHERE (guild_id, user_id) = ({GUILD}, {BOB})",
+    ),
     "departure of a bot": (
         f"INSERT INTO members (guild_id, user_id, joined_at_ms) VALUES ({GUILD}, {BOT}, 1);"
         f"UPDATE roles SET bot_id = {BOT} WHERE id = {ROLE}; {overwrite(ROLE, allow=1, deny=2)}",
@@ -142,6 +177,21 @@ CHANGES = {
         "UPDATE accounts SET operator = 0;"
         f"INSERT INTO accounts (user_id, operator) VALUES ({BOB}, 1)",
     ),
+    "operator beside an ordinary account": (
+        f"INSERT INTO accounts (user_id) VALUES ({BOT})",
+        "UPDATE accounts SET operator = 0;"
+        f"INSERT INTO accounts (user_id, operator) VALUES ({BOB}, 1)",
+    ),
+    "suspension of the only operator": (
+        "",
+        "UPDATE accounts SET disabled = 2; DELETE FROM tokens;"
+        f"INSERT INTO accounts (user_id, operator) VALUES ({BOB}, 1)",
+    ),
+    "suspension of somebody else": (
+        "",
+        f"INSERT INTO accounts (user_id, disabled) VALUES ({BOB}, 2)",
+    ),
+    "channel that still denies": (overwrite(ROLE, allow=1, deny=2), overwrite(ROLE, deny=2)),
     "member_roles lost": (GIVE_ROLE, "UPDATE members SET roles = '[]'"),
     "member_roles that deny": (overwrite(ROLE, deny=1), GIVE_ROLE),
     "role_order": ("", f"UPDATE roles SET position = 3 - position WHERE id <> {GUILD}"),
@@ -208,6 +258,81 @@ GRANTS = {
     "deleted account": (
         "",
         f"{KICK} INSERT INTO accounts (user_id, disabled) VALUES ({BOB}, 3)",
+    ),
+    "deleted account in a thread": (
+        "",
+        f"DELETE FROM thread_members; INSERT INTO accounts (user_id, disabled) VALUES ({BOB}, 3)",
+    ),
+    "deleted account of the owner": (
+        "",
+        f"UPDATE guilds SET owner_id = {BOB}; UPDATE accounts SET disabled = 3, operator = 0",
+    ),
+    "ban of the owner": (
+        "",
+        f"INSERT INTO bans (guild_id, user_id, id) VALUES ({GUILD}, {ANN}, 5)",
+    ),
+    "pardon": (
+        f"INSERT INTO departures VALUES ({GUILD}, {BOB}, 1, 0, 0, 0, NULL, 1)",
+        "UPDATE departures SET expelled = 0, demoted = 0",
+    ),
+    "past timeout": (
+        f"INSERT INTO departures VALUES ({GUILD}, {BOB}, 0, 0, 0, 0, 1, 0)",
+        timeout_entry(GUILD, BOB) + "UPDATE members SET communication_disabled_until_ms = 1",
+    ),
+    "renamed with features": (
+        """UPDATE guilds SET features = '["COMMUNITY","DISCOVERABLE"]', auto_role = NULL;"""
+        + overwrite(BOB),
+        RENAME + "UPDATE welcomes SET form_description = 'new'",
+    ),
+    "renamed member": (
+        GIVE_ROLE + overwrite(ROLE, allow=1),
+        "UPDATE members SET nick = 'new'; UPDATE thread_members SET joined_at_ms = 2",
+    ),
+    "newer community": (
+        "",
+        ADD_GUILD
+        + sanctions(OTHER_GUILD, BOB)
+        + f"UPDATE rule SET id = 6, guild_id = {OTHER_GUILD};"
+        "INSERT INTO automod_rules SELECT * FROM rule;"
+        f"INSERT INTO owner_actions VALUES (8, {OTHER_GUILD}, {BOB}, 1, 0)",
+    ),
+    "newer user": (
+        "",
+        ADD_USER
+        + sanctions(GUILD, NEWCOMER)
+        + overwrite(NEWCOMER, deny=1)
+        + f"INSERT INTO accounts (user_id, disabled) VALUES ({NEWCOMER}, 2)",
+    ),
+    "newer sponsor": (
+        "CREATE TEMP TABLE added AS SELECT * FROM integrations; DELETE FROM integrations;"
+        + ADD_BOT,
+        f"{ADD_USER} UPDATE added SET user_id = {NEWCOMER};"
+        "INSERT INTO integrations SELECT * FROM added",
+    ),
+    "newer application": (
+        "CREATE TEMP TABLE added AS SELECT * FROM integrations;"
+        "CREATE TEMP TABLE application AS SELECT * FROM applications;"
+        "CREATE TEMP TABLE command AS SELECT * FROM commands;"
+        f"DELETE FROM applications; {ADD_BOT}",
+        "INSERT INTO applications SELECT * FROM application;"
+        "INSERT INTO integrations SELECT * FROM added; INSERT INTO commands SELECT * FROM command;"
+        "INSERT INTO command_permissions SELECT * FROM permission",
+    ),
+    "newer role that allows": (
+        DELETE_ROLE,
+        f"INSERT INTO roles (id, guild_id, name) VALUES ({ROLE}, {GUILD}, 'new');"
+        + GIVE_ROLE
+        + overwrite(ROLE, allow=1),
+    ),
+    "newer rule that is off": (
+        "DELETE FROM automod_rules",
+        "UPDATE rule SET enabled = 0; INSERT INTO automod_rules SELECT * FROM rule",
+    ),
+    "deleted role that adds nothing": (
+        f"{GIVE_ROLE} UPDATE roles SET permissions = 1 WHERE id IN ({ROLE}, {GUILD});"
+        + overwrite(ROLE, deny=2)
+        + f"UPDATE command_permissions SET overwrites = replace(overwrites, '1003', '{ROLE}')",
+        f"{DELETE_ROLE} UPDATE members SET roles = '[]'",
     ),
 }
 """Changes that a restore takes back, or that another step handles."""
@@ -379,6 +504,53 @@ def test_a_deleted_community_follows_the_newer_data(
     assert len(select(tmp_path / "older", "SELECT * FROM deleted_guilds")) == len(restorers)
 
 
+def test_another_deleted_community_stays_deleted(restore: Restore, tmp_path: Path) -> None:
+    other = f"{ADD_GUILD} INSERT INTO deleted_guilds (guild_id) VALUES ({OTHER_GUILD});"
+    change = f"DELETE FROM owner_actions; DELETE FROM deleted_guilds WHERE guild_id = {GUILD}"
+    restore(HIDE + other, change)
+    assert select(tmp_path / "older", "SELECT guild_id FROM deleted_guilds") == [(OTHER_GUILD,)]
+
+
+def test_a_successor_whom_the_backup_lacks_blocks_nothing(restore: Restore, tmp_path: Path) -> None:
+    successor = f"INSERT INTO accounts (user_id, operator) VALUES ({NEWCOMER}, 1)"
+    restore("", f"UPDATE accounts SET operator = 0; {ADD_USER} {successor}")
+    assert kinds(tmp_path) == {"operator"}
+
+
+def test_a_reset_command_loses_only_what_it_allowed(restore: Restore, tmp_path: Path) -> None:
+    denial = {"id": GUILD, "permission": False}
+    before = set_column(
+        "command_permissions", "overwrites", [denial, {"id": BOB, "permission": True}]
+    )
+    restore(before, "DELETE FROM command_permissions")
+    query = "SELECT overwrites FROM command_permissions"
+    assert select(tmp_path / "older", query) == [(compact([denial]),)]
+
+
+def test_new_rules_bring_no_other_onboarding_along(restore: Restore, tmp_path: Path) -> None:
+    screening = set_column("guilds", "features", ["MEMBER_VERIFICATION_GATE_ENABLED"])
+    restore(
+        "UPDATE welcomes SET onboarding_enabled = 0",
+        f"{screening} UPDATE welcomes SET onboarding_enabled = 1",
+    )
+    assert select(tmp_path / "older", "SELECT onboarding_enabled FROM welcomes") == [(0,)]
+
+
+def test_an_undecided_restriction_stays_listed(restore: Restore, tmp_path: Path) -> None:
+    listed = "".join(
+        f"INSERT INTO kept_restrictions VALUES ({id}, '{kind}', NULL, NULL, NULL, '', '', '');"
+        for id, kind in enumerate(("ban", "kick"))
+    )
+    restore(listed, "DELETE FROM kept_restrictions WHERE kind = 'ban'")
+    assert kinds(tmp_path) == {"kick"}
+
+
+def test_damaged_channels_lock_no_dm_and_no_thread(restore: Restore, tmp_path: Path) -> None:
+    restore("", "", damaged="channels")
+    query = f"SELECT DISTINCT overwrites FROM channels WHERE guild_id IS NULL OR id = {THREAD}"
+    assert select(tmp_path / "older", query) == [("[]",)]
+
+
 def test_only_a_newer_transfer_can_be_taken_back(restore: Restore, tmp_path: Path) -> None:
     transfer = f"INSERT INTO owner_actions VALUES (8, {GUILD}, {ANN}, 1, 0);"
     restore("", f"DELETE FROM owner_actions; UPDATE guilds SET owner_id = {BOB}; {transfer}")
@@ -414,12 +586,10 @@ def test_a_demotion_stays_in_a_version_without_demotions(
 
 
 def test_leaving_ends_no_sanction(restore: Restore, tmp_path: Path) -> None:
-    changes = compact([{"key": "communication_disabled_until"}])
     restore(
         f"INSERT INTO departures VALUES ({GUILD}, {BOB}, 0, 0, 0, 0, NULL, 0)",
         f"{LEAVE} REPLACE INTO departures VALUES ({GUILD}, {BOB}, 1, 1, 1, 1, {FUTURE}, 1);"
-        "INSERT INTO audit_log (id, guild_id, action_type, target_id, changes)"
-        f" VALUES (5, {GUILD}, 24, {BOB}, '{changes}')",
+        + timeout_entry(GUILD, BOB),
     )
     assert read_state(tmp_path / "older") == read_state(tmp_path / "newer")
 
