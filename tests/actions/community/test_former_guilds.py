@@ -1,5 +1,7 @@
 """A deleted or transferred guild comes back whole for the undo period, and needs a proof to go."""
 
+from unittest.mock import AsyncMock
+
 import pytest
 
 from hearth.actions.guilds import guilds
@@ -12,6 +14,7 @@ from hearth.actions.webhooks import crossposts
 from hearth.core.errors import (
     INVALID_FORM,
     MAX_GUILDS,
+    MISSING_PERMISSIONS,
     TRANSFER_REVERSIBLE,
     UNAUTHORIZED,
     UNKNOWN_GUILD,
@@ -26,7 +29,14 @@ from hearth.runtime.follow_ups import drain_outbox, run_after
 from hearth.runtime.maintenance import finish_purges
 from hearth.runtime.outbox import Step
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
-from tests.support.actions.oauth import add_bot, create_application
+from tests.support.actions.oauth import (
+    APP,
+    OTHER_APP,
+    add_bot,
+    authorize,
+    authorize_params,
+    create_application,
+)
 from tests.support.actions.ownership import proof
 from tests.support.integration.role_matrix import IMAGE
 
@@ -85,6 +95,26 @@ async def test_only_its_owner_with_a_proof_reaches_a_deleted_guild(app: AppHarne
     await refuse(app, UNKNOWN_GUILD, name, BOB)
     await app.expect_error(INVALID_FORM, name, ANN, guild_id=GUILD)
     await app.expect_error(UNKNOWN_GUILD, name, ANN, await proof(app.leader), guild_id=GUILD + 99)
+
+
+@pytest.mark.parametrize("name", ["delete_guild", "update_guild"])
+async def test_an_administrator_with_a_proof_is_no_owner(app: AppHarness, name: str) -> None:
+    body = {"permissions": P.ADMINISTRATOR}
+    await app.call("update_guild_role", ANN, body, guild_id=GUILD, role_id=MODS)
+    body = {"owner_id": str(CAT)} | await proof(app.leader, CAT)
+    app.take_events()
+    await app.expect_error(MISSING_PERMISSIONS, name, CAT, body, guild_id=GUILD)
+
+
+async def test_naming_the_current_owner_is_no_transfer(app: AppHarness) -> None:
+    await app.call("update_guild", ANN, {"owner_id": str(ANN)}, guild_id=GUILD)
+    assert await former(app) == []
+
+
+async def test_an_operators_transfer_leaves_the_new_owner_their_own_undo(app: AppHarness) -> None:
+    await app.call("transfer_guild", ROOT, {"guild": "Den", "user": str(BOB)})
+    await transfer(app, BOB, CAT)
+    assert (await former(app, ANN), await former(app, BOB)) == ([], ["transferred"])
 
 
 async def test_a_deleted_guild_comes_back_whole(app: AppHarness) -> None:
@@ -150,6 +180,75 @@ async def test_a_restore_cannot_pass_the_guild_limit(app: AppHarness, monkeypatc
     await prove(app, "delete_guild")
     monkeypatch.setattr(guilds, "MAX_GUILDS_PER_USER", 0)
     await refuse(app, MAX_GUILDS, "restore_my_former_guild")
+
+
+async def test_taking_back_a_transfer_needs_no_room(app: AppHarness, monkeypatch) -> None:
+    await transfer(app, ANN, BOB)
+    monkeypatch.setattr(guilds, "MAX_GUILDS_PER_USER", 0)
+    await prove(app, "restore_my_former_guild")
+    assert await owner(app) == ANN
+
+
+async def test_a_copy_of_the_server_erases_no_guild(app: AppHarness, monkeypatch) -> None:
+    await prove(app, "delete_guild")
+    stamps = type(app.leader.stamps)
+    monkeypatch.setattr(stamps, "may_destroy_messages", AsyncMock(return_value=False))
+    await pass_time(app, app.leader.settings.keep_deleted_s + 1)
+    assert len(await app.leader.metadata.list_owner_actions()) == 1
+
+
+async def test_restoring_a_guild_leaves_other_deleted_ones_alone(app: AppHarness) -> None:
+    other_id = int((await app.call("create_my_guild", BOB, {"name": "Other"}))["id"])
+    await app.call("delete_guild", BOB, await proof(app.leader, BOB), guild_id=other_id)
+    await prove(app, "delete_guild")
+    await prove(app, "restore_my_former_guild")
+    assert await app.leader.metadata.load_snapshot(other_id) is None
+    listed = (await app.call("list_my_former_guilds", BOB))["guilds"]
+    assert [guild["name"] for guild in listed] == ["Other"]
+
+
+async def test_an_operators_deletion_overrides_only_its_own_guild(app: AppHarness) -> None:
+    await app.call("create_my_guild", BOB, {"name": "Other"})
+    await app.call("delete_guild_as_operator", ROOT, {"guild": "Other"})
+    await prove(app, "delete_guild")
+    assert await former(app) == ["deleted"]
+
+
+async def test_a_guild_whose_erasure_has_begun_stays_deleted(app: AppHarness) -> None:
+    metadata = app.leader.metadata
+    await prove(app, "delete_guild")
+    await app.leader.write([], await metadata.list_owner_actions())
+    await metadata.undelete_guild(GUILD)
+    assert await metadata.load_snapshot(GUILD) is None
+
+
+async def test_a_recovery_reaches_only_the_named_access_in_a_deleted_guild(app: AppHarness) -> None:
+    metadata = app.leader.metadata
+    other = await app.call("create_my_guild", ANN, {"name": "Other"})
+    other_id = int(other["id"])
+    for id in APP, OTHER_APP:
+        await create_application(app, id)
+        for guild_id in GUILD, other_id:
+            await authorize(app, ANN, authorize_params("bot", client_id=id), guild_id=guild_id)
+    await app.call("update_guild_role", ANN, {"permissions": 8}, guild_id=GUILD, role_id=MODS)
+    for who in ANN, CAT:
+        await app.call("create_channel_invite", who, {"unique": True}, channel_id=TEXT)
+        await app.call("create_webhook", who, {"name": "hook"}, channel_id=TEXT)
+
+    async def count_hidden(application_id: int) -> list[int]:
+        invites = await metadata.list_hidden_invites(ANN)
+        webhooks = await metadata.list_hidden_webhooks_by_user(ANN)
+        integrations = await metadata.list_hidden_integrations(application_id)
+        return [len(invites), len(webhooks), len(integrations)]
+
+    # A step may run late, when the guild is back.
+    await metadata.delete_hidden_access(GUILD, invite="", webhook_id=0, bot_id=APP)
+    assert await count_hidden(APP) == [0, 0, 0]
+    await prove(app, "delete_guild")
+    assert await count_hidden(APP) == [1, 1, 1]
+    await app.call("delete_guild", ANN, await proof(app.leader), guild_id=other_id)
+    await metadata.delete_hidden_access(GUILD, invite="", webhook_id=0, bot_id=APP)
+    assert (await count_hidden(APP), await count_hidden(OTHER_APP)) == ([1, 1, 1], [1, 1, 2])
 
 
 async def test_only_an_operator_undoes_an_operators_deletion(app: AppHarness) -> None:

@@ -32,6 +32,7 @@ from tests.support.actions.onboarding import (
     form_errors,
     set_mod_permissions,
 )
+from tests.support.actions.sanctions import set_member
 from tests.support.actions.undo import undo
 
 HELLO = "Hi {member}, number {count} in {community}"
@@ -301,6 +302,21 @@ async def test_a_dm_leaks_no_access_in_either_direction(app: AppHarness) -> None
     assert await app.leader.metadata.presence_watchers(ANN) == []
     at = {"channel_id": int(answered["channel_id"])}
     await app.expect_error(CANNOT_MESSAGE_USER, "create_message", ANN, hi, **at)
+
+
+async def test_a_timed_out_newcomer_cannot_react_to_a_former_managers_dm(app: AppHarness) -> None:
+    await set_mod_permissions(app, P.MANAGE_GUILD)
+    await set_greeting(app, None, CAT)
+    await create_accounts(app)
+    await join(app, DAN)
+    [message] = await received(app, DAN)
+    await set_mod_permissions(app, 0)
+    await set_member(app, DAN, communication_disabled_until_ms=app.leader.wall_ms() + 60_000)
+    app.take_events()
+    at = {"channel_id": int(message["channel_id"]), "message_id": int(message["id"])}
+    await app.expect_error(
+        CANNOT_MESSAGE_USER, "add_my_message_reaction", DAN, emoji_name="👍", **at
+    )
 
 
 async def test_dms_are_limited(app: AppHarness, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -4,7 +4,7 @@ from typing import Any
 
 from hearth.core.errors import HAS_TEMPLATE, UNKNOWN_GUILD_TEMPLATE
 from hearth.core.permissions import P
-from tests.support.actions.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarness
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
 
 
 async def channel(app: AppHarness, **body: Any) -> str:
@@ -105,3 +105,11 @@ async def test_only_administrators_get_the_private_channels(app: AppHarness) -> 
     guild = await app.call("create_guild_from_template", BOB, {"name": "Den"}, code=code)
     copied = await app.call("list_guild_channels", BOB, guild_id=int(guild["id"]))
     assert [(each["name"], each["topic"]) for each in copied] == [("text", None)]
+
+
+async def test_only_the_everyone_role_decides_which_channels_are_public(app: AppHarness) -> None:
+    view = str(P.VIEW_CHANNEL)
+    await channel(app, name="open", permission_overwrites=[{"id": MODS, "type": 0, "deny": view}])
+    code = (await app.call("create_guild_template", ANN, {"name": "Club"}, guild_id=GUILD))["code"]
+    await app.call("delete_channel", ANN, channel_id=HIDDEN)
+    assert names(await app.call("get_guild_template", BOB, code=code)) == {"text", "open"}

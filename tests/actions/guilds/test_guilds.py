@@ -191,6 +191,9 @@ async def test_bots_cannot_own_guilds(app: AppHarness) -> None:
 async def test_disabled_members_cannot_get_a_guild(app: AppHarness, state: int) -> None:
     await app.leader.write([Account(user_id=CAT, disabled=state)])
     assert await wrong(app, owner_id=str(CAT)) == {"owner_id": "USER_IS_DISABLED"}
+    await app.leader.write([Account(user_id=CAT)])
+    body = {"owner_id": str(CAT)} | await proof(app.leader)
+    assert (await app.call("update_guild", ANN, body, guild_id=GUILD))["owner_id"] == str(CAT)
 
 
 async def test_members_can_leave_but_the_owner_cannot(app: AppHarness) -> None:
@@ -296,15 +299,19 @@ async def test_placeholder_ids_must_refer_to_parts_of_the_request(app: AppHarnes
     assert list(caught.value.extra["errors"]) == ["system_channel_id"]
 
 
-async def test_a_user_can_be_in_a_hundred_guilds(app: AppHarness) -> None:
+async def add_guilds(app: AppHarness, owner_id: int, count: int) -> None:
     entities: list[Any] = []
-    for guild_id in range(50_000, 50_099):
+    for guild_id in range(50_000, 50_000 + count):
         entities += [
-            Guild(id=guild_id, name="x", owner_id=BOB),
+            Guild(id=guild_id, name="x", owner_id=owner_id),
             Role(id=guild_id, guild_id=guild_id, name="@everyone"),
-            Member(guild_id=guild_id, user_id=BOB, joined_at_ms=1),
+            Member(guild_id=guild_id, user_id=owner_id, joined_at_ms=1),
         ]
     await app.leader.metadata.commit(entities, [])
+
+
+async def test_a_user_can_be_in_a_hundred_guilds(app: AppHarness) -> None:
+    await add_guilds(app, BOB, count=99)
     await app.expect_error(MAX_GUILDS, "create_my_guild", BOB, {"name": "New"})
     await app.leader.save([User(id=1004, username="dan")])
     created = await found(app, 1004)
@@ -313,6 +320,16 @@ async def test_a_user_can_be_in_a_hundred_guilds(app: AppHarness) -> None:
     )
     app.take_events()
     await app.expect_error(MAX_GUILDS, "accept_invite", BOB, code=invite["code"])
+
+
+async def test_a_deleted_guild_does_not_count_toward_the_limit(app: AppHarness) -> None:
+    await app.leader.save([User(id=1004, username="dan")])
+    await add_guilds(app, 1004, count=100)
+    invite = await app.call("create_channel_invite", ANN, {}, channel_id=TEXT)
+    app.take_events()
+    await app.expect_error(MAX_GUILDS, "accept_invite", 1004, code=invite["code"])
+    await app.call("delete_guild", 1004, await proof(app.leader, 1004), guild_id=50_000)
+    await app.call("accept_invite", 1004, code=invite["code"])
 
 
 async def test_a_bot_can_create_ten_guilds(app: AppHarness) -> None:

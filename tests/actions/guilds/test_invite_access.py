@@ -60,6 +60,26 @@ async def test_codes_that_give_a_stranger_no_role_stay_listed(app: AppHarness) -
     assert {each["code"] for each in listed} == codes
 
 
+async def test_a_members_record_has_no_code_of_a_hidden_channel(app: AppHarness) -> None:
+    await mods(app, LISTS)
+    code = await invite(app, HIDDEN)
+    await app.call("leave_guild", BOB, guild_id=GUILD)
+    await app.call("accept_invite", BOB, code=code)
+    await app.call("delete_channel_permission_overwrite", ANN, channel_id=HIDDEN, overwrite_id=MODS)
+    person: dict[str, Any] = {"guild_id": GUILD, "user_id": BOB}
+    assert code not in str(await app.call("get_guild_person", CAT, **person))
+    await app.call("invite_revoke", ANN, code=code)
+    assert code in str(await app.call("get_guild_person", CAT, **person))
+
+
+async def test_a_list_has_no_expired_invite_and_none_of_a_deleted_channel(app: AppHarness) -> None:
+    await invite(app, max_age=1)
+    await invite(app, HIDDEN)
+    await app.call("delete_channel", ANN, channel_id=HIDDEN)
+    app.clock.seconds += 5
+    assert await app.call("list_guild_invites", ANN, guild_id=GUILD) == []
+
+
 async def test_an_invite_names_a_private_channel_only_to_its_readers(app: AppHarness) -> None:
     async def name(operation: str, who: int, code: str) -> str:
         return (await app.call(operation, who, code=code))["channel"]["name"]

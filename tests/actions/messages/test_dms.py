@@ -27,9 +27,11 @@ from hearth.core.errors import (
 from hearth.core.events.base import Event
 from hearth.core.guilds.members import Member
 from hearth.core.ports.errors import DatabaseUnavailableError
+from hearth.core.serialization import timestamp
 from hearth.core.users.models import User
 from hearth.runtime.maintenance import check_stores, purge_orphans
 from tests.support.actions.app import ANN, BOB, CAT, AppHarness
+from tests.support.actions.oauth import APP, add_bot, create_application
 from tests.support.samples.images import animation, data_uri, still
 
 DAN, EVE = 1004, 1005
@@ -181,6 +183,18 @@ async def test_a_dm_is_read_only_without_a_shared_guild(app: AppHarness, how: st
     await expect_error(app, CANNOT_MESSAGE_USER, "create_dm", CAT, both)
     await app.call("delete_pin", CAT, channel_id=channel, message_id=sent[BOB])
     await app.call("delete_message", BOB, channel_id=channel, message_id=sent[BOB])
+
+
+async def test_a_bot_talks_only_to_the_members_of_its_guilds(app: AppHarness):
+    await create_application(app)
+    await add_bot(app, ANN, 0)
+    at = {"channel_id": await dm(app, DAN, APP)}
+    await expect_error(app, CANNOT_MESSAGE_USER, "create_message", DAN, {"content": "hi"}, **at)
+    pause = {"dms_disabled_until": timestamp(app.leader.wall_ms() + 60_000)}
+    await app.call("update_guild_incident_actions", ANN, pause, guild_id=2000)
+    channel = await dm(app, APP, BOB)
+    for _ in range(2):
+        await say(app, APP, channel)
 
 
 async def test_friends_need_no_shared_guild(app: AppHarness):

@@ -6,7 +6,7 @@ import pytest
 
 from hearth.core.permissions import P
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, MODS, AppHarness
-from tests.support.actions.automod import alerts, rule
+from tests.support.actions.automod import ALERT, alerts, rule
 
 VIEW, HISTORY = P.VIEW_CHANNEL, P.READ_MESSAGE_HISTORY
 PRIVATE = {"id": GUILD, "type": 0, "deny": VIEW}
@@ -42,3 +42,13 @@ async def test_an_alert_quotes_only_to_readers(app: AppHarness, case: str, in_th
     await app.call("create_message", BOB, {"content": "a cat"}, channel_id=source_id)
     (alert,) = await alerts(app, alert_id)
     assert (alert["text"], "channel_id" in alert) == ("a cat" if is_quoted else None, is_quoted)
+
+
+async def test_an_alert_quotes_a_voice_chat_only_to_those_who_can_connect(app: AppHarness) -> None:
+    no_entry = {"id": MODS, "type": 0, "deny": P.CONNECT}
+    body = {"name": "talk", "type": 2, "permission_overwrites": [no_entry]}
+    voice = await app.call("create_guild_channel", ANN, body, guild_id=GUILD)
+    await rule(app, actions=[ALERT])
+    await app.call("create_message", BOB, {"content": "a cat"}, channel_id=int(voice["id"]))
+    (alert,) = await alerts(app)
+    assert alert["text"] is None

@@ -10,9 +10,11 @@ from hearth.core.commits import Entity
 from hearth.core.errors import INVALID_WEBHOOK_TOKEN, ApiError
 from hearth.core.guilds.invite_access import can_see_invite
 from hearth.core.guilds.members import Member
-from hearth.core.operations import ANONYMOUS
+from hearth.core.operations import ANONYMOUS, OPERATOR
 from hearth.core.permissions import DEFAULT_PERMISSIONS, P
 from hearth.core.webhooks.tokens import derive_reader_token
+from hearth.runtime.moderation.offboarding import offboard
+from hearth.runtime.moderation.paused import is_application_paused
 from tests.support.actions.accounts import operate, register
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
 from tests.support.actions.oauth import (
@@ -164,6 +166,34 @@ async def test_a_manager_takes_over_an_application_without_a_bot(
     assert APP not in (await app.snapshot()).members
 
 
+@pytest.mark.usefixtures("admin_role")
+@pytest.mark.parametrize("link", ["own commands", "another's commands", "operator's bot"])
+async def test_commands_rest_with_their_owner_unless_somebody_else_vouches(
+    app: AppHarness, link: str
+) -> None:
+    await create_application(app, owner_id=BOB)
+    if link == "operator's bot":
+        await app.join(APP)
+    else:
+        who = BOB if link == "own commands" else ANN
+        await authorize(app, who, authorize_params("applications.commands"), guild_id=GUILD)
+    application = await app.leader.metadata.get_application(APP)
+    assert application is not None
+    await sanction(app, "kick")
+    is_paused = await is_application_paused(app.leader, await app.snapshot(), application)
+    assert is_paused == (link == "own commands")
+    await operate(app, "suspend_user", {"user": "bob"})
+    assert await is_application_paused(app.leader, await app.snapshot(), application)
+
+
+async def test_a_bot_that_owns_the_guild_outlasts_a_ban_of_its_owner(app: AppHarness) -> None:
+    await create_application(app, owner_id=BOB)
+    await app.join(APP)
+    await store(app, save=[replace((await app.snapshot()).required_guild, owner_id=APP)])
+    await call_in_guild(app, "ban_user_from_guild", APP, user_id=BOB)
+    assert not (await app.snapshot()).members[APP].holds
+
+
 # Webhooks
 
 
@@ -273,6 +303,37 @@ async def test_an_earlier_url_outlives_a_creator_who_was_already_gone(app: AppHa
     assert not await posts(app, hook)
 
 
+async def test_an_earlier_url_outlives_a_reader_whose_own_url_ends(
+    app: AppHarness, admin_role: int
+) -> None:
+    anns = await create_hook(app, ANN)
+    stored = (await app.snapshot()).webhooks[int(anns["id"])]
+    await store(app, save=[replace(stored, outlives_creator=True)])
+    await set_everyone_permissions(app, DEFAULT_PERMISSIONS | P.MANAGE_WEBHOOKS)
+    cats = await read_hook(app, CAT)
+    deny = {"type": 1, "deny": P.MANAGE_WEBHOOKS}
+    await app.call("set_channel_permission_overwrite", ANN, deny, channel_id=TEXT, overwrite_id=CAT)
+    assert not await posts(app, cats)
+    await LOSSES["role taken"](app, admin_role)
+    assert (await app.snapshot()).webhooks[stored.id].outlives_creator
+
+
+async def test_the_operators_url_needs_no_membership(app: AppHarness, admin_role: int) -> None:
+    operator = 1
+    app.principals[operator] = OPERATOR
+    await create_hook(app, BOB)
+    await LOSSES["kicked"](app, admin_role)
+    assert await posts(app, await read_hook(app, operator))
+
+
+@pytest.mark.usefixtures("admin_role")
+async def test_a_webhook_without_a_url_gives_no_reader_one(app: AppHarness) -> None:
+    created = await create_hook(app, ANN)
+    stored = (await app.snapshot()).webhooks[int(created["id"])]
+    await store(app, save=[replace(stored, token_hash=b"")])
+    assert not {"token", "url"} & (await read_hook(app, BOB)).keys()
+
+
 # Invites and templates
 
 
@@ -313,6 +374,38 @@ async def test_a_bots_invite_ends_with_its_sponsors_access(
     assert not await succeeds(app, "invite_resolve", NO_TOKEN, code=invite["code"])
     await call_in_guild(app, "add_guild_member_role", user_id=BOB, role_id=MODS)
     assert await succeeds(app, "invite_resolve", NO_TOKEN, code=invite["code"])
+
+
+@pytest.mark.parametrize("link", ["owner", "installer"])
+async def test_a_stranded_bots_invite_is_paused(
+    app: AppHarness, admin_role: int, link: str
+) -> None:
+    await create_application(app, owner_id=BOB if link == "owner" else CAT)
+    await add_bot(app, ANN if link == "owner" else BOB, P.ADMINISTRATOR)
+    invite = await app.call("create_channel_invite", APP, {}, channel_id=TEXT)
+    await LOSSES["kicked"](app, admin_role)
+    assert not await succeeds(app, "invite_resolve", NO_TOKEN, code=invite["code"])
+
+
+async def test_a_demoted_members_invite_follows_the_roles_that_they_keep(
+    app: AppHarness, admin_role: int
+) -> None:
+    invite = await app.call("create_channel_invite", BOB, {}, channel_id=TEXT)
+    deny = {"type": 0, "deny": P.CREATE_INSTANT_INVITE}
+    at: dict[str, Any] = {"channel_id": TEXT, "overwrite_id": admin_role}
+    await app.call("set_channel_permission_overwrite", ANN, deny, **at)
+    await LOSSES["role weakened"](app, admin_role)
+    assert not await succeeds(app, "invite_resolve", NO_TOKEN, code=invite["code"])
+
+
+@pytest.mark.parametrize("loss", ["left", "kicked"])
+async def test_only_a_moderator_ends_the_wait_in_the_raid_queue(app: AppHarness, loss: str) -> None:
+    invite = await app.call("create_channel_invite", BOB, {}, channel_id=TEXT)
+    await sanction(app, "queue")
+    await LOSSES[loss](app, 0)
+    assert not await succeeds(app, "invite_resolve", CAT, code=invite["code"])
+    (departure,) = await app.leader.metadata.list_departures(GUILD, {BOB})
+    assert departure.queued == (loss == "left")
 
 
 async def invite_roles(app: AppHarness, code: str) -> set[int]:
@@ -362,6 +455,29 @@ async def test_an_invite_keeps_its_roles_if_no_other_reader_is_demoted(
         for name in ("add_guild_member_role", "delete_guild_member_role"):
             await call_in_guild(app, name, user_id=member_id, role_id=managing)
     assert await invite_roles(app, code) == {managing, plain}
+
+
+async def test_an_invite_for_named_users_keeps_its_roles(app: AppHarness, admin_role: int) -> None:
+    body = {"role_ids": [MODS], "target_user_ids": [CAT]}
+    invite = await app.call("create_channel_invite", ANN, body, channel_id=TEXT)
+    await LOSSES["kicked"](app, admin_role)
+    assert await invite_roles(app, invite["code"]) == {MODS}
+
+
+@pytest.mark.usefixtures("admin_role")
+async def test_a_removal_brings_back_nothing_that_its_commit_deletes(app: AppHarness) -> None:
+    code, _, _ = await create_role_invite(app, ANN)
+    allow = {"type": 1, "allow": P.VIEW_CHANNEL}
+    for id in (TEXT, HIDDEN):
+        at: dict[str, Any] = {"channel_id": id, "overwrite_id": BOB}
+        await app.call("set_channel_permission_overwrite", ANN, allow, **at)
+    snapshot = await app.snapshot()
+    invite = await app.leader.metadata.invite(code)
+    assert invite is not None
+    delete = [snapshot.members[BOB], snapshot.channels[TEXT], invite]
+    changes = await offboard(app.leader, snapshot, entries=[], save=[], delete=delete)
+    assert [row.id for row in changes.save] == [HIDDEN]
+    assert not any(isinstance(row, type(invite)) for row in changes.store_only)
 
 
 async def test_the_operator_sees_an_invite_with_roles(app: AppHarness) -> None:

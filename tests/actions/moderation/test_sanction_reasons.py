@@ -114,3 +114,30 @@ async def test_a_block_covers_bots_that_only_their_owner_added(
         assert await dm_reason(app, APP, channel) is None
         await app.call("delete_relationship", ANN, user_id=BOB)
     assert await app.call("create_message", APP, HELLO, channel_id=channel)
+
+
+async def test_a_block_spares_a_bot_that_the_operator_added(app: AppHarness) -> None:
+    await create_application(app, owner_id=BOB)
+    await app.join(APP)
+    channel = await dm(app, APP, ANN)
+    await sanction(app, "block")
+    assert await app.call("create_message", APP, HELLO, channel_id=channel)
+
+
+async def test_a_blocker_cannot_reach_the_other_through_an_edit(app: AppHarness) -> None:
+    channel = await dm(app, ANN, BOB)
+    sent = await app.call("create_message", ANN, HELLO, channel_id=channel)
+    await sanction(app, "block")
+    at = {"channel_id": channel, "message_id": int(sent["id"])}
+    await app.expect_error(CANNOT_MESSAGE_USER, "update_message", ANN, {"content": "new"}, **at)
+
+
+async def test_a_dm_with_a_deleted_bot_takes_no_edit(app: AppHarness) -> None:
+    await create_application(app)
+    await add_bot(app, ANN, 0)
+    channel = await dm(app, BOB, APP)
+    sent = await app.call("create_message", BOB, HELLO, channel_id=channel)
+    await operate(app, "delete_user", {"user": str(APP)})
+    app.take_events()
+    at = {"channel_id": channel, "message_id": int(sent["id"])}
+    await app.expect_error(CANNOT_MESSAGE_USER, "update_message", BOB, {"content": "new"}, **at)

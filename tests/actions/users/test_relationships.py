@@ -276,6 +276,18 @@ async def test_a_stranger_who_ends_a_dm_goes_offline_once(
         assert [(e.user_id, e.id, e.presence) for e in sent] == [(BOB, CAT, None)] * is_stranger
 
 
+async def test_a_friend_request_keeps_no_presence_visible(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(dm_gate, "LARGE_GUILD_THRESHOLD", 1)
+    dm = int((await app.call("create_dm", CAT, {"recipient_id": str(BOB)}))["id"])
+    await app.call("create_message", CAT, {"content": "hi"}, channel_id=dm)
+    await app.call("create_relationship", BOB, {}, user_id=CAT)
+    app.take_events()
+    await app.call("delete_channel", CAT, channel_id=dm)
+    assert "PRESENCE_UPDATE" in app.take_events()
+
+
 @pytest.mark.parametrize("who", [BOB, CAT])
 async def test_an_open_dm_reads_privacy_settings_only_after_a_change(
     app: AppHarness, monkeypatch, who
