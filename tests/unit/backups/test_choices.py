@@ -218,6 +218,45 @@ def test_a_group_dm_keeps_its_newer_owner(restore: Restore, tmp_path: Path) -> N
     assert read_rows(tmp_path / "older") == read_rows(tmp_path / "newer")
 
 
+def test_each_group_dm_gets_its_own_newer_owner(restore: Restore, tmp_path: Path) -> None:
+    groups = (
+        "INSERT INTO channels (id, type, name, owner_id)"
+        f" VALUES (7, 3, '', {ANN}), (8, 3, '', {ANN});"
+        "INSERT INTO recipients (channel_id, user_id, joined_at_ms)"
+        " SELECT c.id, u.id, u.id FROM channels c, users u WHERE c.id IN (7, 8);"
+    )
+    change = f"UPDATE channels SET owner_id = iif(id = 7, {BOB}, {BOT}) WHERE id IN (7, 8)"
+    restore(groups + change, before=groups)
+    assert read_rows(tmp_path / "older") == read_rows(tmp_path / "newer")
+
+
+def test_a_deleted_dm_returns_with_its_recipients(restore: Restore, tmp_path: Path) -> None:
+    restore("DELETE FROM channels WHERE guild_id IS NULL")
+    assert read_rows(tmp_path / "older")["recipients"]
+
+
+def test_only_the_recovery_keys_of_known_users_are_added(restore: Restore, tmp_path: Path) -> None:
+    report = restore(
+        f"INSERT INTO links VALUES (x'01', 'reset', {ANN}, 1 << 50);"
+        "INSERT INTO users (id, username) VALUES (5, 'new');"
+        "INSERT INTO links VALUES (x'02', 'recovery', 5, 1 << 50);"
+        f"INSERT INTO links VALUES (x'03', 'recovery', {BOB}, 1 << 50);"
+        "UPDATE webhooks SET user_id = 5"
+    )
+    hashes = {row[0] for row in read_rows(tmp_path / "older")["links"]}
+    assert hashes & {b"\x01", b"\x02", b"\x03"} == {b"\x03"}
+    assert "takeovers" not in report
+
+
+@pytest.mark.parametrize("change", ["", "DELETE FROM guilds"])
+def test_only_a_settled_transfer_loses_its_undo(
+    restore: Restore, tmp_path: Path, change: str
+) -> None:
+    deletion = f"INSERT INTO owner_actions VALUES (8, {GUILD}, {ANN}, 1, 1)"
+    restore(change, before=deletion)
+    assert len(read_rows(tmp_path / "older")["owner_actions"]) == 2
+
+
 @pytest.mark.parametrize(("since", "is_revoked"), [(1 << 40, True), (0, False)])
 def test_diverged_data_revokes_only_what_both_had(
     restore: Restore, tmp_path: Path, since: int, is_revoked: bool
