@@ -341,23 +341,6 @@ def keep_revocations(restored: Path, messages: Path | None, newer: str, since: f
     shared = f"created_at_ms < {int(since * 1000)}"
     choices = (
         Choice("session revocations", "tokens", f"{_USER} AND {shared}", "delete"),
-        # A token lasts as long as its person's access, so it must stay with the right person.
-        Choice(
-            "takeovers of webhooks and bots",
-            "webhooks",
-            "id IN (SELECT w.id FROM newer.webhooks w WHERE w.user_id IN people)",
-            "update",
-            "user_id outlives_creator",
-            optional=True,
-        ),
-        Choice(
-            "takeovers of webhooks and bots",
-            "integrations",
-            "true",
-            "update",
-            "user_id is_cap_deferred",
-            optional=True,
-        ),
         Choice("invite revocations", "invites", shared, "delete"),
         Choice("template revocations", "templates", f"{_GUILD} AND {shared}", "delete"),
         *(choice for choice in CHOICES if choice.table == "erased_messages"),
