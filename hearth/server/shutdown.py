@@ -129,7 +129,7 @@ async def drain_requests(
     if is_restart or stop.is_replaced:  # Unlike the kernel's backlog, no successor inherits these.
         for listener in listeners:
             await listener.empty_queue(DRAIN_TIMEOUT_S)
-    await _wait_for_first_requests(http, listeners)
+    await wait_for_first_requests(http, listeners)
     if stop.is_replaced:
         await http.drain(IDLE_TIMEOUT_S, WORKER_DRAIN_TIMEOUT_S, stop.server_stopping)
     else:
@@ -175,7 +175,7 @@ async def _dismiss_pages(gateway: Gateway) -> None:
             await asyncio.sleep(0)
 
 
-async def _wait_for_first_requests(http: HttpServer, listeners: Sequence[Listener]) -> None:
+async def wait_for_first_requests(http: HttpServer, listeners: Sequence[Listener]) -> None:
     """Let new connections send their request.
 
     If another process keeps the socket open during a restart, clients then notice nothing.

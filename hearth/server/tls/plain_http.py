@@ -7,6 +7,7 @@ from contextlib import suppress
 from hearth.net.listeners import Listener, bind_sockets
 from hearth.net.rest.http_server import HttpServer
 from hearth.runtime.periodic import run_periodically, supervise
+from hearth.server.shutdown import wait_for_first_requests
 from hearth.util.tasks import BackgroundTasks
 
 logger = logging.getLogger(__name__)
@@ -73,10 +74,11 @@ class PlainHttpListeners:
         """Close the ports and their connections."""
         for retries in self._retries:
             retries.cancel()
-        for listener in self.listeners:
+        closed, self.listeners = self.listeners, []
+        for listener in closed:
             listener.close()
-        self.listeners = []
         if self._sweeps is not None:
             self._sweeps.cancel()
+            await wait_for_first_requests(self._http, closed)
             self._http.pre_shutdown()
             await self._http.shutdown(CLOSE_TIMEOUT_S)
