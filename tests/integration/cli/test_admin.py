@@ -213,7 +213,7 @@ def test_deleting_asks_for_confirmation_in_a_terminal(data: Path) -> None:
     args = "admin", "--data", data, "guild", "delete", "Den"
     done = hearth_in_terminal(*args, typed="n")
     assert done.returncode == 1
-    assert "Delete Den with all its channels and messages permanently? [y/N]" in done.stderr
+    assert "Delete Den with all its channels and messages? [y/N]" in done.stderr
     assert len(admin(data, "guild", "list")["guilds"]) == 1
     assert hearth_in_terminal(*args, "--yes", typed="n").returncode == 0
     assert admin(data, "guild", "list") == {"guilds": []}
