@@ -37,6 +37,8 @@ _LIBRARIES = (
 _UNUSED_IN_PYTHON = (
     *("test", "lib2to3", "distutils", "ensurepip", "venv", "pydoc_data", "turtle.py", "curses"),
     *("dbm", "crypt.py", "sitecustomize.py", "EXTERNALLY-MANAGED", "config-*", "LICENSE.txt"),
+    *("_pydecimal.py", "_pyio.py", "aifc.py", "doctest.py", "imaplib.py", "mailbox.py"),
+    *("nntplib.py", "pickletools.py", "poplib.py", "smtpd.py", "sunau.py", "telnetlib.py"),
     *(
         f"lib-dynload/{name}*"
         for name in ("_crypt", "_curses", "_dbm", "nis", "readline", "ossaudio", "*test", "*xx")
@@ -60,6 +62,7 @@ _BYTECODE_ONLY = (
     *("multidict", "nacl", "obstore", "pluggy", "regex", "segno", "tabulate", "tinytag", "yarl"),
     *("async_upnp_client", "defusedxml", "didl_lite", "voluptuous", "zstandard"),
     *("aiosmtplib", "argon2", "feedparser", "frostwork", "pyee", "python_socks", "w3lib"),
+    *("msgspec", "typing_extensions.py"),
 )
 """Large packages that keep only bytecode, as Python's library does. Their licenses allow it."""
 
@@ -74,6 +77,9 @@ def assemble(build: Build, wheel: Path, public_key: Path | None, release_url: st
         archive.extractall(packages)
     shutil.copytree(RELEASE_DIR / "av", packages / "av")
     remove(packages, *_UNUSED_IN_WHEELS)
+    for metadata in packages.glob("*.dist-info/METADATA"):
+        headers, _, _readme = metadata.read_bytes().partition(b"\n\n")
+        metadata.write_bytes(headers + b"\n")
     for schema in packages.glob("pyasn1_modules/rfc*.py"):
         if schema.stem != "rfc5280":  # The only one that webauthn imports.
             schema.unlink()

@@ -4,6 +4,7 @@ import fcntl
 import os
 import random
 import shutil
+import signal
 import subprocess
 import sys
 import time
@@ -150,5 +151,7 @@ def test_only_a_server_starts_with_its_signals_held(release: Release, tree: Path
     script = "import signal\nprint(sorted(signal.pthread_sigmask(signal.SIG_BLOCK, ())))"
     (place / tree.name / "bin/hearth").write_text(f"#!{sys.executable}\n{script}\n")
     env = {"HEARTH_UNPACKED": str(place)}
-    assert output(release.file(), "serve", env=env) == f"{sorted(SERVER_SIGNALS)}\n"
-    assert output(release.file(), "admin", env=env) == "[]\n"
+    # A library that an earlier test used can leave SIGPIPE blocked in this process.
+    inherited = signal.pthread_sigmask(signal.SIG_BLOCK, ())
+    assert output(release.file(), "serve", env=env) == f"{sorted({*inherited, *SERVER_SIGNALS})}\n"
+    assert output(release.file(), "admin", env=env) == f"{sorted(inherited)}\n"
