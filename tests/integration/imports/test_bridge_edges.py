@@ -171,8 +171,9 @@ async def test_lost_access_heals_and_holds_up_the_finish(it):
     await find(it.ann, it.text, "needs attention")
     await say(it.dan, it.text, "meanwhile")
     await edit(it.bob, doomed, None)
-    await shows(it.mod, it.text, "doomed", "")
+    # Unlike Discord, its stand-in refuses a webhook while its bot can't see the channel.
     await overwrite(it, it.mod, it.bot.id)
+    await shows(it.mod, it.text, "doomed", "")
     await find(it.ann, it.text, "meanwhile")
     await shows(it.mod, it.text, "out", "out")
 

@@ -9,7 +9,8 @@ import pytest
 from tests.support.cli import hearth
 from tests.support.cluster.nodes import cluster, coordinator, leader_of, wait_balanced
 from tests.support.fakes.discord_api import FakeDiscord, fake_discord_thread
-from tests.support.harness import Client, Server, poll_until
+from tests.support.harness import PASSWORD, Client, Server, poll_until
+from tests.support.integration.bridge import call
 from tests.support.integration.discord_import import BotImport, got, history
 from tests.support.integration.transfer import run_move, sides
 from tests.support.samples.discord_guild import sample
@@ -17,6 +18,8 @@ from tests.support.services import postgres
 from tests.support.services.s3 import S3Server
 
 __all__ = ["sides"]
+
+PROOF = {"password": PASSWORD}
 
 pytestmark = [pytest.mark.timeout(600)]
 
@@ -26,7 +29,7 @@ class ClaimEnv:
 
     def __init__(self, server: Server, discord: FakeDiscord) -> None:
         self.discord, self.at = discord, f"/guilds/{discord.guild_id}"
-        self.ann, self.bob = server.create_user("ann"), server.create_user("bob")
+        self.ann, self.bob = server.create_user("ann", PASSWORD), server.create_user("bob")
         self.said = {name: str(discord.say("general", "Tea", name)) for name in ("dan", "cat")}
 
     async def bring(self, server: Server) -> None:
@@ -105,7 +108,7 @@ async def test_claims_pass_a_move_and_a_restore(tmp_path: Path, sides: tuple[Pat
             server = it.ann.server = it.bob.server = again.start()
             await it.shows(dan="bob")
             assert await it.claim("send_code", username="cat") == "sent"  # The token came along.
-            assert (await it.ann.delete(it.at)).status == 204
+            await call(it.ann, "DELETE", it.at, PROOF)
             move = BotImport(server, it.ann, token=discord.token)
             await move.reach("checked")
             await move.step("start", "done")
@@ -143,7 +146,7 @@ async def test_the_guilds_next_leader_ends_a_sweep(tmp_path: Path, s3: S3Server)
             await it.steer(it.bob, "dan", "release")
             await it.shows(dan="dan")
             assert second.admin_call("check_storage")["faults"] == []
-            assert (await it.ann.delete(it.at)).status == 204
+            await call(it.ann, "DELETE", it.at, PROOF)
             assert second.admin_call("check_storage")["faults"] == []
             await it.close()
         finally:
