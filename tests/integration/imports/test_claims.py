@@ -19,8 +19,6 @@ from tests.support.services.s3 import S3Server
 
 __all__ = ["sides"]
 
-PROOF = {"password": PASSWORD}
-
 pytestmark = [pytest.mark.timeout(600)]
 
 
@@ -58,6 +56,10 @@ class ClaimEnv:
             return all(names.get(self.said[old]) == new for old, new in writers.items())
 
         await poll_until(is_so)
+
+    async def erase(self, server: Server) -> None:
+        await call(self.ann, "DELETE", self.at, {"password": PASSWORD})
+        server.admin_call("erase_guild_as_operator", {"guild": str(self.discord.guild_id)})
 
     async def close(self) -> None:
         await self.ann.close()
@@ -108,7 +110,7 @@ async def test_claims_pass_a_move_and_a_restore(tmp_path: Path, sides: tuple[Pat
             server = it.ann.server = it.bob.server = again.start()
             await it.shows(dan="bob")
             assert await it.claim("send_code", username="cat") == "sent"  # The token came along.
-            await call(it.ann, "DELETE", it.at, PROOF)
+            await it.erase(server)
             move = BotImport(server, it.ann, token=discord.token)
             await move.reach("checked")
             await move.step("start", "done")
@@ -146,7 +148,7 @@ async def test_the_guilds_next_leader_ends_a_sweep(tmp_path: Path, s3: S3Server)
             await it.steer(it.bob, "dan", "release")
             await it.shows(dan="dan")
             assert second.admin_call("check_storage")["faults"] == []
-            await call(it.ann, "DELETE", it.at, PROOF)
+            await it.erase(second)
             assert second.admin_call("check_storage")["faults"] == []
             await it.close()
         finally:

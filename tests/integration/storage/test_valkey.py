@@ -69,7 +69,7 @@ async def test_counters_survive_a_crash(
     for client in guild_env.clients:
         await client.close()
     server.start()
-    await wait_until(lambda: "counters loaded count=3" in server.log.read_text())
+    await wait_until(lambda: "counters loaded count=4" in server.log.read_text())
     assert (
         await guild_env.bob.post(f"/channels/{guild_env.channel}/messages", {"content": "x"})
     ).status == 429
