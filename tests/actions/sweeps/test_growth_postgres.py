@@ -31,7 +31,10 @@ GENERIC_SCANS = {
 }
 """Cases whose generic plan scans `channels`. PostgreSQL picks one only if it looks cheaper."""
 
-LEFT_OUT = {"custom": SQLITE_ONLY, "generic": SQLITE_ONLY | GENERIC_SCANS}
+ONE_BATCH = {"erase_my_former_guild"}
+"""Cases that erase one batch of rows, which has no limit in this test."""
+
+LEFT_OUT = {"custom": SQLITE_ONLY | ONE_BATCH, "generic": SQLITE_ONLY | ONE_BATCH | GENERIC_SCANS}
 
 
 # The driver prepares each frequent statement, and PostgreSQL may then stop planning for its values.

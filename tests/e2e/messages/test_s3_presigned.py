@@ -43,10 +43,12 @@ async def test_files_go_straight_to_the_bucket_and_back(
         file = {"name": name, "mimeType": "application/octet-stream", "buffer": data}
         await page.get_by_label("Files to attach").set_input_files(files=[file])
         await reader.say(name)
-        await expect(page.get_by_role("article").locator(f"[src*='/{name}?']")).to_be_attached()
+        shown = page.get_by_role("article").locator(f"[src*='/{name}?'], [href*='/{name}?']")
+        await expect(shown.first).to_be_attached()
         return {upload.partition("/upload")[0] for upload in uploads if "/upload" in upload}
 
     # Without a CORS rule, the server takes the file.
+    assert await send("a.bin", bytes(100)) == {f"PATCH {server.url}"}
     assert await send("a.wav", audio_video.wav()) == {f"PATCH {server.url}"}
     await expect(page.locator("audio")).to_have_js_property("duration", 1.5)
     assert all("CORS" in fault for fault in reader.faults)
@@ -57,7 +59,9 @@ async def test_files_go_straight_to_the_bucket_and_back(
     weed.set_cors(place, json.loads(received.stdout)["findings"][-1]["todo"])
     image = still(width=400, height=300)
     bucket = f"{weed.url}/{place.bucket}/{place.prefix}"
-    assert await send("b.wav", audio_video.wav()) == {f"PUT {bucket}", f"POST {server.url}"}
+    assert await send("b.bin", bytes(200)) == {f"PUT {bucket}", f"POST {server.url}"}
+    # Media can hold a location, which must not reach the bucket.
+    assert await send("b.wav", audio_video.wav()) == {f"PATCH {server.url}"}
     assert await send("kiln.png", image) == {f"PATCH {server.url}"}
     small = page.get_by_role("article").get_by_role("img", name="kiln.png")
     await expect(small).to_have_js_property("naturalWidth", 400)
