@@ -209,7 +209,9 @@ async def test_threads_and_posts_cross_but_private_ones_do_not_leak(it):
         await call(who, "DELETE", f"/channels/{thread}")
         await shows(other, copy, "t", "t3")
         await has_title(other, copy, "[Deleted]")
-        assert private["id"] not in str(await got(other, f"{it.at}/threads/active"))
+        # The two servers can give a thread and a message the same ID.
+        active = await got(other, f"{it.at}/threads/active")
+        assert private["id"] not in [each["id"] for each in active["threads"]]
     assert "secret" not in str(it.front.bodies)
     await eventually(
         lambda: got(it.ann, f"{it.at}/threads/active"), lambda it: str(it).count("'secret'") == 2
