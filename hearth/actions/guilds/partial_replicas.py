@@ -1,6 +1,6 @@
 """Operations for workers whose replicas of a guild lack most members."""
 
-from msgspec import Raw, Struct
+from msgspec import Struct
 
 from hearth.core.guilds.partial import MemberRows, member_rows
 from hearth.core.operations import operation
@@ -42,14 +42,13 @@ async def fetch_member_ids(scope: GuildScope) -> list[int]:
 
 
 @operation()
-async def fetch_roster(scope: GuildScope, query: RosterFetch) -> dict[int, Raw] | PackedRoster:
-    """Return the JSON of a small guild's members, compressed or by user ID."""
-    if pack := scope.runtime.huge_guilds.pack_members:
-        part = pack(scope.aggregate)
-        assert part.segment is not None
-        return PackedRoster([*scope.snapshot.members], part.hash, part.segment)
-    render = scope.aggregate.member_cache.json
-    return {user_id: render(member) for user_id, member in scope.snapshot.members.items()}
+async def fetch_roster(scope: GuildScope, query: RosterFetch) -> PackedRoster:
+    """Return the compressed JSON of a small guild's members."""
+    pack = scope.runtime.huge_guilds.pack_members
+    assert pack is not None
+    part = pack(scope.aggregate)
+    assert part.segment is not None
+    return PackedRoster([*scope.snapshot.members], part.hash, part.segment)
 
 
 @operation()

@@ -32,7 +32,7 @@ class Roster:
 
     def __init__(self) -> None:
         self.fetching = asyncio.Lock()
-        self.fetched: dict[int, Raw] | PackedRoster = {}
+        self.fetched: PackedRoster | None = None
         self.changes: dict[int, MemberObject | None] = {}
         """The result of the commits since before the fetch. None is a member who has left."""
 
@@ -47,8 +47,8 @@ class Roster:
 
     def _by_user(self) -> dict[int, Raw | MemberObject | None]:
         fetched = self.fetched
-        if isinstance(fetched, dict):
-            return {**fetched, **self.changes}
+        if fetched is None:
+            return {**self.changes}
         text = zlib.decompressobj(-zlib.MAX_WBITS).decompress(fetched.segment)
         members = msgspec.json.decode(b"{%b}" % text, type=dict[str, list[Raw]])["members"]
         by_user = dict(zip(sorted(fetched.user_ids), members, strict=True))

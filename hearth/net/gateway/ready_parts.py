@@ -13,7 +13,6 @@ from typing import Any
 
 import msgspec
 
-from hearth.actions.guilds.partial_replicas import PackedRoster
 from hearth.core.guilds.member_table import copy_members
 from hearth.core.guilds.members import member_object
 from hearth.core.guilds.models import Snapshot
@@ -87,7 +86,7 @@ class PartLoader:
     def members(self, aggregate: Aggregate, snapshot: Snapshot, roster: Roster | None) -> GuildPart:
         """Return the part with all members. Sorting them makes its hash the same everywhere."""
         if snapshot.is_partial and roster is not None:
-            if isinstance(roster.fetched, PackedRoster) and not roster.changes:
+            if roster.fetched is not None and not roster.changes:
                 return GuildPart(None, roster.fetched.hash, roster.fetched.segment)
             # A roster doesn't outlive its logins, so only the hash can tell what has changed.
             return self._load(aggregate, "members", object(), lambda: {"members": roster.sorted()})

@@ -24,7 +24,7 @@ from hearth.core.permissions import P
 from hearth.core.users.presence import PresencePut, SessionPresence
 from hearth.core.voice.events import VoiceStateUpdate
 from hearth.core.voice.models import VoiceState
-from hearth.net.cluster.huge_guilds import replicas, rosters
+from hearth.net.cluster.huge_guilds import replicas
 from hearth.net.gateway import audience, ready
 from hearth.net.gateway.connection import Gateway
 from hearth.net.gateway.member_lists import subscriptions, tracker
@@ -329,14 +329,7 @@ async def test_a_first_login_leaves_only_a_packed_replica(twins: Twins) -> None:
 
 
 @in_a_small_guild
-@pytest.mark.parametrize("older", ["", "leader", "worker"])
-async def test_a_roster_is_the_same_part_of_ready_as_in_a_full_replica(
-    twins: Twins, older: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    if older == "leader":
-        twins.env.runtime.huge_guilds.pack_members = None
-    elif older == "worker":
-        monkeypatch.setattr(rosters, "RosterFetch", lambda packed: None)
+async def test_a_roster_is_the_same_part_of_ready_as_in_a_full_replica(twins: Twins) -> None:
     for nick in ("First", "Second"):
         await twins.call("update_guild_member", OWNER, {"nick": nick}, user_id=REMOTE[2])
         await twins.settle()
@@ -345,7 +338,7 @@ async def test_a_roster_is_the_same_part_of_ready_as_in_a_full_replica(
         got, expected = (page.take()[0][1]["guild_parts"] for page in pages)
         assert got == expected
         assert nick in str(got)
-    assert ("members" in twins.partial.runtime.aggregates[GUILD].part_cache) == bool(older)
+    assert "members" not in twins.partial.runtime.aggregates[GUILD].part_cache
 
 
 @in_a_small_guild
