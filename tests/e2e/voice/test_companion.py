@@ -284,10 +284,13 @@ async def test_a_viewer_hears_the_game_far_above_the_calls_echo(
             # The streamer's speakers play the call. Its codec's noise would count as other tones.
             await sound.carries("speakers.monitor", {CALL_HZ}, {CALL_HZ}, set())
 
-            frequencies = [LEFT_HZ, RIGHT_HZ, CALL_HZ]
-            left, right = await bob.page.evaluate(MEASURE_STREAM, frequencies)
-            assert left[0] - left[2] >= MIN_ECHO_LOSS_DB
-            assert right[1] - right[2] >= MIN_ECHO_LOSS_DB
+            # A jitter buffer that is still adapting adds noise at all frequencies. An echo stays.
+            for _ in range(3):
+                left, right = await bob.page.evaluate(MEASURE_STREAM, [LEFT_HZ, RIGHT_HZ, CALL_HZ])
+                echo_loss_db = min(left[0] - left[2], right[1] - right[2])
+                if echo_loss_db >= MIN_ECHO_LOSS_DB:
+                    break
+            assert echo_loss_db >= MIN_ECHO_LOSS_DB
             assert left[0] - right[0] > 20, "the stream is mono"
 
             # After a crash, the stream has no sound, and not that of the muted microphone.
