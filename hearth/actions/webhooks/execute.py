@@ -181,7 +181,7 @@ async def post_webhook_message(
     webhook, runtime = scope.webhook, scope.runtime
     name = body.username or webhook.name
     avatar = avatar or webhook.avatar
-    sponsor_id = scope.token_reader_id or webhook.user_id or 0
+    sponsor_id = webhook.independent_reader(scope.token_reader_id) or webhook.user_id or 0
     via = WebhookOrigin(webhook.id, webhook.application_id, name, avatar, sponsor_id)
     if scope.channel.type in FORUM_TYPES:
         first = await _create_post(scope, body, via)

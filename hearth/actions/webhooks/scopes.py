@@ -98,6 +98,7 @@ class WebhookTokenScope(WebhookScope, PathTokenScope):
         except ApiError:
             return caller
         assert aggregate.snapshot is not None
+        reader_id = webhook.independent_reader(reader_id)
         if has_lost_webhook(aggregate.snapshot, webhook, reader_id, runtime.wall_ms()):
             return caller
         return Principal(kind="webhook", user_id=webhook.id)

@@ -218,8 +218,8 @@ async def replace_reader_tokens(scope: GuildLeaderScope, reader_id: int) -> None
     webhooks = [
         replace(webhook, recovered_ids=(*webhook.recovered_ids, reader_id))
         for webhook in await runtime.metadata.list_stored_webhooks(aggregate.id)
-        # No user sees an application's token, but a bot sees those of the webhooks that it created.
-        if webhook.application_id is None or webhook.application_id == webhook.user_id == reader_id
+        # Only an application's own bot sees the tokens of its webhooks.
+        if webhook.application_id in (None, reader_id)
     ]
     if (snapshot := aggregate.snapshot) is None:
         await runtime.write(webhooks)
@@ -398,7 +398,8 @@ def _serialize_for_member(scope: GuildScope, webhook: Webhook) -> WebhookObject:
     caller_id = scope.caller.user_id
     if not webhook.token_hash or webhook.application_id not in (None, caller_id):
         return webhook_object(webhook)
-    is_own = caller_id in (webhook.user_id, webhook.application_id) and uses_stored_token(webhook)
+    # A recovery can't replace the URL that OAuth2 gave to a service, so its bot gets another.
+    is_own = caller_id == webhook.user_id and uses_stored_token(webhook)
     return serialize_with_token(scope.runtime, webhook, None if is_own else caller_id)
 
 

@@ -55,6 +55,13 @@ class Webhook(Struct, frozen=True, gc=False, kw_only=True):
         """Return the webhook, dependent on this user's access. The operator's ID is 0."""
         return replace(self, user_id=user_id or None, outlives_creator=not user_id)
 
+    def independent_reader(self, reader_id: int | None) -> int | None:
+        """Return the reader on whose access their token depends. None means the creator's.
+
+        An application's bot needs no permission for a webhook that a user has granted to it.
+        """
+        return None if reader_id == self.application_id else reader_id
+
     @property
     def is_feed(self) -> bool:
         """Return whether the webhook posts the entries of a feed."""

@@ -75,7 +75,8 @@ async def enforce_sanctions(scope: GuildScope, operation: Operation, body: Any =
     runtime, snapshot, caller, name = scope.runtime, scope.snapshot, scope.caller, operation.name
     if caller.kind == "webhook":
         webhook = snapshot.webhooks[caller.user_id]
-        if await is_webhook_paused(runtime, snapshot, webhook, scope.token_reader_id):
+        reader_id = webhook.independent_reader(scope.token_reader_id)
+        if await is_webhook_paused(runtime, snapshot, webhook, reader_id):
             raise ApiError(MISSING_PERMISSIONS, {"reason": WEBHOOK_PAUSED_REASON})
         return
     # Interaction tokens are signed, so disabling an account cannot revoke them.

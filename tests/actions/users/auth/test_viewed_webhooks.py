@@ -5,10 +5,11 @@ from msgspec.structs import replace
 
 from hearth.actions.users.auth.one_time_links import create_one_time_link
 from hearth.core.ids import MAX_ID
+from hearth.core.oauth.models import Authorization
 from hearth.core.permissions import DEFAULT_PERMISSIONS, P
 from hearth.core.users.auth.access import RECENT_DAYS
 from tests.support.actions.accounts import PASSWORD, call_with_token, log_in, register
-from tests.support.actions.app import ANN, GUILD, TEXT
+from tests.support.actions.app import ANN, BOB, GUILD, TEXT
 from tests.support.actions.console import run_admin
 from tests.support.actions.intruder import DAY_S, NEW_PASSWORD, PROOF, succeeds
 from tests.support.actions.oauth import APP, add_bot, create_application
@@ -173,3 +174,57 @@ async def test_a_recovery_replaces_the_url_that_a_planted_bot_token_created(app,
     await secure(app, token)
     fresh = await app.call("get_webhook", int(created["user_id"]), webhook_id=int(planted["id"]))
     assert await working(app, [planted, fresh, unrelated]) == [False, True, True]
+
+
+@pytest.fixture
+async def granted(app, manager):
+    """Return the token of dan's bot, and a webhook that ann has granted to its application."""
+    created = await run_admin(app, "create_bot", username="spy", owner="dan")
+    await run_admin(app, "add_member", guild=str(GUILD), user="spy")
+    return f"Bot {created['token']}", await grant(app, int(created["user_id"]))
+
+
+async def grant(app, application_id, who=ANN):
+    """Create a webhook as the scope `webhook.incoming` does."""
+    aggregate = await app.leader.load_aggregate(GUILD)
+    hook = await app.call("create_webhook", who, {"name": "Granted"}, channel_id=TEXT)
+    owned = replace(aggregate.snapshot.webhooks[int(hook["id"])], application_id=application_id)
+    async with aggregate.call_state.lock:
+        await app.leader.commit(aggregate, save=[owned])
+    return hook
+
+
+async def test_a_recovery_ends_a_bots_copy_of_a_granted_url(app, manager, granted):
+    bot_token, hook = granted
+    copied = await call_with_token(app, bot_token, "get_webhook", webhook_id=int(hook["id"]))
+    assert await working(app, [hook, copied]) == [True, True]
+    await secure(app, manager[0])
+    assert await working(app, [hook, copied]) == [True, False]
+
+
+async def test_a_bots_copy_of_a_granted_url_depends_on_who_granted_it(app, granted):
+    bot_token, anns = granted
+    bot_id = (await call_with_token(app, bot_token, "get_my_user"))["id"]
+    bobs = await grant(app, int(bot_id), who=BOB)
+    copies = [
+        await call_with_token(app, bot_token, "get_webhook", webhook_id=int(hook["id"]))
+        for hook in (anns, bobs)
+    ]
+    await set_everyone_permissions(app, DEFAULT_PERMISSIONS)
+    assert await working(app, copies) == [True, False]
+
+
+async def test_a_planted_redirect_url_takes_the_webhooks_that_it_collected_along(app, manager):
+    token, _ = manager
+    id = int((await call_with_token(app, token, "create_application", {"name": "wiki"}))["id"])
+    earlier = await grant(app, id)
+    app.clock.seconds += (RECENT_DAYS + 1) * DAY_S
+    body = {"redirect_uris": ["https://evil.example/back"]}
+    await call_with_token(app, token, "update_application", body, application_id=id)
+    app.clock.seconds += 1
+    collected, unrelated = await grant(app, id), await grant(app, None)
+    now_ms = app.leader.wall_ms()
+    login = Authorization(user_id=ANN, application_id=id, scopes=(), created_at_ms=now_ms)
+    await app.leader.write([login])
+    await secure(app, token)
+    assert await working(app, [earlier, collected, unrelated]) == [True, False, True]
