@@ -399,3 +399,28 @@ def test_restored_data_does_not_descend_from_the_backups_that_it_skipped(tmp_pat
     for data in (tmp_path, copy):
         walls = 100, 101, time.time() + 1
         assert [descends_from(data, wall) for wall in walls] == [True, False, True]
+
+
+def test_diverged_data_revokes_nothing_whose_owner_it_lacks(
+    restore: Restore, tmp_path: Path
+) -> None:
+    restore("")
+    before = read_rows(tmp_path / "older")
+    with closing(sqlite3.connect(tmp_path / "newer")) as sql:
+        sql.executescript("DELETE FROM tokens; DELETE FROM users")
+        sql.executescript("DELETE FROM templates; DELETE FROM guilds")
+    keep_revocations(tmp_path / "older", None, readonly_uri(tmp_path / "newer"), 1 << 40)
+    after = read_rows(tmp_path / "older")
+    assert (after["tokens"], after["templates"]) == (before["tokens"], before["templates"])
+
+
+def test_a_deleted_account_is_not_taken_for_a_removal(restore: Restore, tmp_path: Path) -> None:
+    before = (
+        f"INSERT INTO channels (id, type, name, owner_id) VALUES (7, 3, '', {ANN});"
+        "INSERT INTO recipients (channel_id, user_id, joined_at_ms) SELECT 7, id, id FROM users;"
+    )
+    deletion = (
+        f"UPDATE accounts SET disabled = {DELETED} WHERE user_id = {ANN};"
+        f"DELETE FROM recipients WHERE user_id = {ANN}"
+    )
+    assert "group DM removals" not in restore(before + deletion, before=before)

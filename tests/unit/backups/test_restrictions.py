@@ -686,3 +686,37 @@ def test_an_earlier_version_keeps_a_ban(
     assert "bans (" in report[0]
     assert select(tmp_path / "older", "SELECT user_id FROM bans") == [(BOB,)]
     assert (BOB,) not in select(tmp_path / "older", "SELECT user_id FROM members")
+
+
+def test_new_rules_change_no_other_guilds_form(restore: Restore, tmp_path: Path) -> None:
+    before = (
+        f"{ADD_GUILD} CREATE TEMP TABLE form AS SELECT * FROM welcomes;"
+        f"UPDATE form SET guild_id = {OTHER_GUILD}; INSERT INTO welcomes SELECT * FROM form;"
+    )
+    screening = compact(["MEMBER_VERIFICATION_GATE_ENABLED"])
+    restore(
+        before,
+        f"UPDATE guilds SET features = '{screening}' WHERE id = {GUILD};"
+        "UPDATE welcomes SET form_description = 'new'",
+    )
+    query = "SELECT guild_id FROM welcomes WHERE form_description = 'new'"
+    assert select(tmp_path / "older", query) == [(GUILD,)]
+
+
+def test_a_newer_ranking_never_moves_everyone(restore: Restore, tmp_path: Path) -> None:
+    restore("UPDATE roles SET position = 0", f"UPDATE roles SET position = 1 WHERE id = {GUILD}")
+    assert select(tmp_path / "older", "SELECT DISTINCT position FROM roles") == [(0,)]
+
+
+def test_a_bot_that_a_rollback_drops_caps_no_others(restore: Restore, tmp_path: Path) -> None:
+    before = (
+        "DROP INDEX IF EXISTS integrations_spare; UPDATE guilds SET bots_capped = 0;"
+        "ALTER TABLE integrations DROP COLUMN is_cap_deferred;"
+        "CREATE TEMP TABLE added AS SELECT * FROM integrations; DELETE FROM integrations;"
+    )
+    change = (
+        "INSERT INTO integrations SELECT * FROM added;"
+        "ALTER TABLE integrations ADD is_cap_deferred INTEGER DEFAULT 0;"
+    )
+    restore(f"{before} DELETE FROM members WHERE user_id = {BOT};", change, is_rollback=True)
+    assert select(tmp_path / "older", "SELECT bots_capped FROM guilds") == [(0,)]
