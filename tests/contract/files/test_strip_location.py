@@ -90,6 +90,8 @@ def samples():
         "dashcam.mp4": box(b"ftyp", b"mp41")
         + box(b"mdat", box(b"free", b"GPS ", HERE))
         + box(b"moov", box(b"gps ", struct.pack(">4I", 0, 1, 20, 12 + len(HERE)))),
+        "unindexed.mp4": box(b"ftyp", b"mp41")
+        + box(b"mdat", b"frame", box(b"free", b"GPS ", HERE), b"frame", b"freeGPS frame"),
         "a.wav": b"RIFF\0\0\0\0WAVEICMT" + len(HERE).to_bytes(4, "little") + HERE,
         "a.avi": b"RIFF\0\0\0\0AVI " + HERE,
         "a.ts": (b"G@\0\x10\0\0\1\xfc" + UAS_LOG + HERE).ljust(188),

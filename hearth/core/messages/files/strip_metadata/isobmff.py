@@ -44,6 +44,10 @@ _PRIVATE_UUIDS = frozenset(
 )
 _CANON = bytes.fromhex("85c0b687820f11e08111f4ce462b6a48")
 
+_DASHCAM_BLOCK = b"freeGPS "
+_MAX_DASHCAM_BLOCK_BYTES = 1 << 17
+"""Most have 32 KiB. A larger size is no size, and erasing that much would destroy frames."""
+
 _NO_EXIF = b"\0\0\0\0MM\0*\0\0\0\x08\0\0\0\0\0\0"
 """An empty Exif item for HEIC and AVIF. Some decoders reject an invalid one."""
 
@@ -66,6 +70,7 @@ def edits(data: FileData) -> Iterator[Edit]:
     root = _Box(b"", 0, 0, len(data))
     yield from _child_edits(data, root, 0, 0)
     yield from mpeg.camcorder_edits(data)
+    yield from _unindexed_dashcam_edits(data)
     if sniff_image_type(data[:64]) is not None and not _find_box(
         data, root, b"mdat"
     ):  # A corrupt photo.
@@ -97,12 +102,24 @@ def _child_edits(data: FileData, parent: _Box, base: int, depth: int) -> Iterato
             yield from _uuid_edits(data, box, is_top=depth == 0)
         elif name == b"gps ":  # The index of a dashcam's positions, which lie between the frames.
             for pos, size in _iter_table(data, box, 8, ">II"):
-                if data[pos + 4 : pos + 12] == b"freeGPS ":
+                if data[pos + 4 : pos + 12] == _DASHCAM_BLOCK:
                     yield pos + 8, pos + size, b""
         elif name == b"meta":
             yield from _keyed_tag_edits(data, box)
         elif name in _REMOVED:
             yield from box.to_padding()
+
+
+def _unindexed_dashcam_edits(data: FileData) -> Iterator[Edit]:
+    """Erase the blocks with positions that a dashcam writes between frames but never lists."""
+    pos = 4
+    while (found := data.find(_DASHCAM_BLOCK, pos)) >= 0:
+        size = int.from_bytes(data[found - 4 : found])
+        pos = found + len(_DASHCAM_BLOCK)
+        if size <= _MAX_DASHCAM_BLOCK_BYTES:
+            end = found - 4 + size
+            yield found + 4, end, b""
+            pos = max(pos, end)
 
 
 def _uuid_edits(data: FileData, box: _Box, *, is_top: bool) -> Iterator[Edit]:
