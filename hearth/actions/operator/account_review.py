@@ -6,6 +6,7 @@ Users and operators see the same list, and remove its items one by one.
 from collections.abc import Sequence
 
 from msgspec import Struct, json
+from msgspec.structs import replace
 
 from hearth.actions.community.former_guilds import (
     describe_former_guilds,
@@ -51,6 +52,8 @@ from hearth.core.users.relationships import RelationshipType
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import HumanScope, OperatorScope, Scope, SystemUserScope
+
+AUTHORIZATION_BATCH = 500
 
 MAX_LISTED_ITEMS = 100
 """Per type. The newest come first, and removing one reveals the next."""
@@ -339,3 +342,26 @@ async def revoke_planted_invite(scope: SystemUserScope, invite: str) -> None:
     """Delete an invite that a user has created."""
     if (row := await scope.runtime.metadata.invite(invite)) is not None:
         await revoke_invite(scope.runtime, row)
+
+
+@operation(lock="call")
+async def revoke_application_url(scope: SystemUserScope, url: str, added_at_ms: int) -> None:
+    """Remove a redirect or install URL, and end the grants that it may have collected."""
+    runtime, metadata = scope.runtime, scope.runtime.metadata
+    application = await metadata.bot_application(scope.aggregate.id)
+    if application is None:
+        return
+    others = tuple(other for other in application.redirect_uris if other != url)
+    cleared = replace(application, redirect_uris=others)
+    if application.custom_install_url == url:
+        cleared = replace(cleared, custom_install_url=None)
+    await runtime.commit(scope.aggregate, save=[cleared])
+    while collected := await metadata.list_authorizations_via(
+        application.id, url, added_at_ms, AUTHORIZATION_BATCH
+    ):
+        for authorization in collected:
+            for webhook in await metadata.list_webhooks_by_user(authorization.user_id):
+                is_new = created_ms(webhook.id) >= added_at_ms
+                if is_new and webhook.application_id == application.id:
+                    await revoke_webhook(runtime, webhook)
+        await runtime.commit(scope.aggregate, delete=collected)

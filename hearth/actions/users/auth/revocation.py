@@ -9,11 +9,9 @@ from hearth.actions.messages.scheduled import hold_scheduled
 from hearth.actions.users.auth.grants import ENDED_TYPES, Grant, load_grants
 from hearth.actions.users.auth.revoked_sessions import revocation_rows
 from hearth.actions.users.auth.tokens import make_token, session_id_hash
-from hearth.actions.webhooks.webhooks import revoke_webhook
 from hearth.core.commits import Entity
 from hearth.core.errors import UNAUTHORIZED, ApiError
 from hearth.core.events.base import Event
-from hearth.core.ids import created_ms
 from hearth.core.operations import operation
 from hearth.core.ports.preconditions import Precondition
 from hearth.core.users.auth.access import EFFECTS, RECOVERIES, Access, Effect, Trigger
@@ -33,8 +31,6 @@ _NOT_GRANTS = {
 """Planned separately."""
 
 _ENDING_EFFECTS = Effect.ENDS, Effect.RECENT, Effect.AFTER_LOGIN, Effect.PLANTED
-
-AUTHORIZATION_BATCH = 500
 
 
 class Revocation(Struct):
@@ -239,26 +235,3 @@ async def revoke_bot_access(scope: SystemUserScope, access: str) -> None:
     else:
         cleared = replace(application, interactions_endpoint_url=None)
         await runtime.commit(scope.aggregate, save=[cleared])
-
-
-@operation(lock="call")
-async def revoke_application_url(scope: SystemUserScope, url: str, added_at_ms: int) -> None:
-    """Remove a redirect or install URL, and end the grants that it may have collected."""
-    runtime, metadata = scope.runtime, scope.runtime.metadata
-    application = await metadata.bot_application(scope.aggregate.id)
-    if application is None:
-        return
-    others = tuple(other for other in application.redirect_uris if other != url)
-    cleared = replace(application, redirect_uris=others)
-    if application.custom_install_url == url:
-        cleared = replace(cleared, custom_install_url=None)
-    await runtime.commit(scope.aggregate, save=[cleared])
-    while collected := await metadata.list_authorizations_via(
-        application.id, url, added_at_ms, AUTHORIZATION_BATCH
-    ):
-        for authorization in collected:
-            for webhook in await metadata.list_webhooks_by_user(authorization.user_id):
-                is_new = created_ms(webhook.id) >= added_at_ms
-                if is_new and webhook.application_id == application.id:
-                    await revoke_webhook(runtime, webhook)
-        await runtime.commit(scope.aggregate, delete=collected)
