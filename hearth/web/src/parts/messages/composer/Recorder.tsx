@@ -38,10 +38,10 @@ export default function Recorder(props: { channelId: Id; onSend: (written: Writt
   let closed = false;
   let box!: HTMLDivElement;
   const failed = (error: unknown) => say(reasonOf(error), true);
+  const end = () => (result ??= running?.end());
   const stop = async () => {
-    const recorded = await (result ??= running?.end());
-    if (recorded && !closed && !taken()) setTaken({ recorded, url: URL.createObjectURL(recorded.file) });
-    return recorded;
+    const recorded = await end();
+    if (recorded && !closed && !busy() && !taken()) setTaken({ recorded, url: URL.createObjectURL(recorded.file) });
   };
   const keepDraft = () => {
     if (!result || !isWanted()) return;
@@ -89,7 +89,7 @@ export default function Recorder(props: { channelId: Id; onSend: (written: Writt
     // The encoder can outlive this component.
     const [replyTo, ping] = [replyingTo(channelId)?.id, replyPings(channelId)];
     try {
-      const recorded = await stop();
+      const recorded = await end();
       if (!recorded) return;
       if (isWanted()) {
         onSend({ recording: recorded, consent: consent(), ...(replyTo && { replyTo, ping }) });

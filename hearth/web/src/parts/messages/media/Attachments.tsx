@@ -68,7 +68,7 @@ function OtherFile(props: { file: Attachment; hideDownload: boolean }): JSX.Elem
       <Match when={kind() === "audio" && props.file.waveform}>
         {(waveform) => (
           <Suspense fallback={<div class={styles.awaited} />}>
-            <VoiceMessage url={hereUrl(props.file.url)} seconds={props.file.duration_secs ?? 0} waveform={waveform()} />
+            <VoiceMessage url={hereUrl(props.file.url)} seconds={props.file.duration_secs ?? 0} waveform={waveform()} file={props.file} />
           </Suspense>
         )}
       </Match>

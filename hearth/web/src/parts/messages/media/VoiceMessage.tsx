@@ -1,12 +1,17 @@
 // A player for voice messages, with a waveform, a position and a speed.
-import { createSignal, For, type JSX } from "solid-js";
+import { createSignal, For, type JSX, Show } from "solid-js";
+import { saveUrl } from "../../../core/api/cdn.ts";
+import type { Attachment } from "../../../core/api/types.ts";
 import { countdown } from "../../../core/time/duration.ts";
+import { fileName } from "../../../core/messages/media/files.ts";
 import { barsOf } from "../../../core/messages/media/waveform.ts";
 import { files } from "../../../i18n/files.ts";
 import { voice } from "../../../i18n/voice.ts";
 import { speaker } from "../../../store/voice/voiceDevice.ts";
 import { IconButton } from "../../../ui/Button.tsx";
+import { Icon } from "../../../ui/Icon.tsx";
 import { say } from "../../../ui/toast.tsx";
+import { saveLink } from "../../shell/saveFile.ts";
 import { createProgress } from "../playback/progress.ts";
 import { createSlot } from "../playback/slot.ts";
 import styles from "./VoiceMessage.module.css";
@@ -34,8 +39,10 @@ export function Bars(props: { bars: number[]; played?: number }): JSX.Element {
   );
 }
 
-export function VoiceMessage(props: { url: string; seconds: number; waveform: string }): JSX.Element {
+/** `file` is missing while a recording isn't sent yet. */
+export function VoiceMessage(props: { url: string; seconds: number; waveform: string; file?: Attachment }): JSX.Element {
   const [broken, setBroken] = createSignal(false);
+  let wasPressed = false;
   const own = (<audio src={props.url} preload="none" onPlay={() => setBroken(false)} onError={fail} />) as HTMLAudioElement;
   const slot = createSlot({ url: props.url, title: words.label({ time: minutes(props.seconds) }), seconds: props.seconds, own });
   const audio = () => (slot.current()?.element as HTMLAudioElement | undefined) ?? own;
@@ -44,9 +51,11 @@ export function VoiceMessage(props: { url: string; seconds: number; waveform: st
   const part = () => Math.min(1, at() / Math.max(0.1, props.seconds));
   function fail(): void {
     setBroken(true);
-    say(voice.unplayable, true);
+    // An element also fails unasked, as when the URL of a discarded recording is revoked.
+    if (wasPressed) say(voice.unplayable, true);
   }
   const press = () => {
+    wasPressed = true;
     if (speaker() && "setSinkId" in audio()) void audio().setSinkId(speaker()).catch(() => {});
     toggle();
   };
@@ -76,6 +85,13 @@ export function VoiceMessage(props: { url: string; seconds: number; waveform: st
       <button type="button" class={styles.speed} aria-label={words.speed({ speed: speed() })} onClick={faster}>
         {speed()}×
       </button>
+      <Show when={props.file}>
+        {(file) => (
+          <a class={styles.save} {...saveLink(saveUrl(file().url), fileName(file()))} aria-label={files.download} data-tip={files.download}>
+            <Icon name="download" size={18} />
+          </a>
+        )}
+      </Show>
     </div>
   );
 }
