@@ -79,6 +79,7 @@ from hearth.core.moderation.member_records import (
     MemberFlag,
     ModeratorNote,
 )
+from hearth.core.moderation.notices import ModerationNotice
 from hearth.core.moderation.reports.models import Appeal, Report
 from hearth.core.moderation.retention.models import RetentionRule
 from hearth.core.moderation.undo.models import (
@@ -199,6 +200,7 @@ Entity = (
     | AutomodRule
     | Report
     | Appeal
+    | ModerationNotice
     | ModeratorAction
     | DeletedChannel
     | RetainedMember

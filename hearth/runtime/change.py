@@ -8,6 +8,7 @@ from hearth.core.commits import Entity
 from hearth.core.events.base import Event
 from hearth.core.guilds.audit_log import AuditEntry
 from hearth.core.guilds.models import Snapshot
+from hearth.core.operations import Principal
 from hearth.core.ports.preconditions import Precondition
 from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.outbox import Step
@@ -17,7 +18,7 @@ class GuildCall(Struct, frozen=True, kw_only=True):
     """The call in a guild that makes a change."""
 
     before: Snapshot
-    caller_id: int
+    caller: Principal
     audit_entries: Sequence[AuditEntry]
     is_recorded: bool
     """Whether the change already has its rows for undo."""

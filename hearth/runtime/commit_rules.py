@@ -14,6 +14,7 @@ from hearth.core.voice.voice_rooms import derive_voice_rooms, with_moderated_fie
 from hearth.runtime.admissions import greeting_steps
 from hearth.runtime.change import Change
 from hearth.runtime.follow_ups import run_after
+from hearth.runtime.moderation.notices import notify_affected_users
 from hearth.runtime.moderation.offboarding import offboard
 from hearth.runtime.moderation.role_menus import give_auto_role_on_release, stale_reaction_steps
 from hearth.runtime.moderation.undo import record_commit
@@ -31,7 +32,7 @@ async def _record_for_undo(runtime: Runtime, change: Change) -> None:
 async def _protect_moderated_room_fields(runtime: Runtime, change: Change) -> None:
     if call := change.call:
         change.save = [
-            with_moderated_fields(call.before, each, call.caller_id) for each in change.save
+            with_moderated_fields(call.before, each, call.caller.user_id) for each in change.save
         ]
 
 
@@ -111,6 +112,7 @@ COMMIT_RULES: Sequence[Callable[[Runtime, Change], Awaitable[None]]] = (
     # The rest needs the final members and channels.
     _greet_members,
     _remove_stale_menu_reactions,
+    notify_affected_users,
     _add_audit_entries,
     _update_voice_rooms,
     _recheck_bots,

@@ -439,7 +439,7 @@ class GuildScope(Scope):
         """
         call = GuildCall(
             before=self.aggregate.snapshot or self.snapshot,
-            caller_id=self.caller.user_id,
+            caller=self.caller,
             audit_entries=[self.audit_entry(draft) for draft in audit],
             is_recorded=recorded,
             group_actions=self.group_actions,

@@ -21,6 +21,7 @@ from hearth.actions.messages.files.garbage_collection import collect_blobs, coll
 from hearth.actions.messages.indexing import lifecycle
 from hearth.actions.messages.polls.votes import end_due_polls
 from hearth.actions.messages.settings_cleanup import delete_orphaned_settings
+from hearth.actions.moderation.notices import delete_expired_notices
 from hearth.actions.moderation.reports import delete_expired_reports
 from hearth.actions.moderation.retention import enforcement as retention
 from hearth.actions.moderation.undo import expiry
@@ -95,6 +96,7 @@ async def _delete_old_rows(runtime: Runtime) -> None:
     await prune_stream_positions(runtime)
     await delete_expired_interactions(runtime)
     await delete_expired_reports(runtime)
+    await delete_expired_notices(runtime)
 
 
 # fmt: off

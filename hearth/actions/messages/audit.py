@@ -7,8 +7,13 @@ import msgspec
 from msgspec import Struct
 from msgspec.structs import replace
 
+from hearth.actions.messages.notices import AuthorTally, build_notices, sum_tallies, tally_messages
+from hearth.actions.messages.render import decode_messages
 from hearth.core.guilds.audit_log import AuditAction, AuditEntry
 from hearth.core.guilds.events import AuditLogEntryCreate
+from hearth.core.messages.models import Message
+from hearth.core.moderation.events import CasesUpdate
+from hearth.core.moderation.notices import ModerationNotice, actor_of, shows_reason
 from hearth.core.operations import operation
 from hearth.core.outbox import OutboxEntry
 from hearth.core.ports.errors import ConflictError
@@ -28,6 +33,12 @@ class DeletionProgress(Struct):
     channel_id: int
     count: int = 0
     pending: list[int] = []
+    authors: list[AuthorTally] = []
+    """Whose messages are deleted."""
+    pending_authors: dict[int, AuthorTally] = {}
+    """Whose messages are `pending`, by message ID."""
+    actor: str = ""
+    shown_reason: str | None = None
 
 
 class DeletionAudit:
@@ -38,28 +49,42 @@ class DeletionAudit:
     ) -> None:
         self._scope, self._progress, self._entries = scope, progress, entries
 
-    async def begin(self, message_ids: Sequence[int]) -> None:
-        """Store the IDs of existing messages that are about to be deleted."""
-        if message_ids:
-            self._update(message_ids)
+    async def begin(self, messages: Sequence[Message]) -> None:
+        """Store the IDs and authors of existing messages that are about to be deleted."""
+        if messages:
+            self._update(messages)
             await store_if_possible(self._scope, self._entries)
 
-    def add(self, count: int) -> None:
+    def add(self, deleted_ids: Sequence[int]) -> None:
         """Count those of them that were deleted."""
-        self._progress.count += count
+        progress = self._progress
+        tallies = filter(None, map(progress.pending_authors.get, deleted_ids))
+        progress.authors = sum_tallies([*progress.authors, *tallies])
+        progress.count += len(deleted_ids)
         self._update(())
 
-    def _update(self, pending: Sequence[int]) -> None:
-        body = msgspec.msgpack.encode(replace(self._progress, pending=[*pending]))
-        self._entries[0] = replace(self._entries[0], body=body)
+    def _update(self, pending: Sequence[Message]) -> None:
+        progress = self._progress
+        progress.pending = [message.id for message in pending]
+        by_others = (each for each in pending if each.author_id != progress.entry.user_id)
+        progress.pending_authors = tally_messages(by_others)
+        self._entries[0] = replace(self._entries[0], body=msgspec.msgpack.encode(progress))
 
 
 @asynccontextmanager
 async def audit_deletion(
     scope: GuildScope, channel_id: int, draft: AuditDraft
 ) -> AsyncGenerator[DeletionAudit]:
-    """Write an audit entry with the `count` of messages that the block deletes, if any."""
-    progress = DeletionProgress(scope.audit_entry(draft), channel_id)
+    """Write an audit entry with the `count` of messages that the block deletes, if any.
+
+    The same transaction stores a notice for each of their authors.
+    """
+    progress = DeletionProgress(
+        scope.audit_entry(draft),
+        channel_id,
+        actor=actor_of(scope.caller),
+        shown_reason=scope.reason if shows_reason(scope.caller) else None,
+    )
     step = Step("record_deletion", {"guild_id": scope.guild.id}, progress)
     async with follow_up(scope, step) as entries:
         yield DeletionAudit(scope, progress, entries)
@@ -67,18 +92,33 @@ async def audit_deletion(
 
 @operation()
 async def record_deletion(scope: GuildScope, body: DeletionProgress) -> None:
-    """Write the audit entry of a finished or interrupted deletion."""
+    """Write the audit entry and notices of a finished or interrupted deletion."""
     places = [(body.channel_id, message_id) for message_id in body.pending]
     remaining = await scope.runtime.log.fetch(places) if places else []
     if count := body.count + len(places) - len(remaining):
         options = msgspec.json.decode(body.entry.options or b"{}") | {"count": str(count)}
-        await write_audit_once(scope, replace(body.entry, options=msgspec.json.encode(options)))
+        entry = replace(body.entry, options=msgspec.json.encode(options))
+        remaining_ids = {message.id for message in decode_messages(remaining)}
+        gone = [tally for id, tally in body.pending_authors.items() if id not in remaining_ids]
+        notices, events = await build_notices(
+            scope,
+            "messages_deleted",
+            [*body.authors, *gone],
+            actor=body.actor,
+            reason=body.shown_reason,
+        )
+        await write_audit_once(scope, entry, notices, events)
 
 
-async def write_audit_once(scope: GuildScope, entry: AuditEntry) -> None:
-    """Store and publish an audit entry, unless it exists."""
+async def write_audit_once(
+    scope: GuildScope,
+    entry: AuditEntry,
+    notices: Sequence[ModerationNotice] = (),
+    events: Sequence[CasesUpdate] = (),
+) -> None:
+    """Store and publish an audit entry with its notices, unless it exists."""
     with suppress(ConflictError):
-        await scope.runtime.write([Insert(entry)])
+        await scope.runtime.write([Insert(entry), *notices], events=events)
         scope.publish([AuditLogEntryCreate(entry)])
 
 

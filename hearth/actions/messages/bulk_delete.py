@@ -172,7 +172,7 @@ async def delete_with_undo(
     if messages:  # Load archived threads, so that their readers get the event.
         await scope.runtime.archived_threads.load(scope.aggregate, channel_id)
     if audit is not None:
-        await audit.begin([message.id for message in messages])
+        await audit.begin(messages)
     async with retain_for_undo(scope, messages, action_of) as to_delete:
         deleted_ids = await delete_messages(
             scope, channel_id, [message.id for message in to_delete]
@@ -185,7 +185,7 @@ async def delete_with_undo(
         ]
         await delete_files(scope.runtime, files)
     if audit is not None:
-        audit.add(len(deleted_ids))
+        audit.add(deleted_ids)
     return deleted_ids
 
 

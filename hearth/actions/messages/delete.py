@@ -10,6 +10,7 @@ from hearth.actions.messages.edit import post_change
 from hearth.actions.messages.files.attachments import (
     delete_files,
 )
+from hearth.actions.messages.notices import build_notices, tally_messages
 from hearth.actions.messages.render import (
     preload_messages,
     require_message,
@@ -72,14 +73,16 @@ async def delete_message(scope: MessageScope, message_id: int) -> None:
         options = {"channel_id": str(scope.channel.id)}
         draft = AuditDraft(AuditAction.MESSAGE_DELETE, message.author_id, options=options)
         async with audit_deletion(scope, scope.channel.id, draft) as audit:
-            await audit.begin([message_id])
+            await audit.begin([message])
             await _retain_and_remove(scope, message, resolve_action)
-            audit.add(1)
+            audit.add([message_id])
     else:
         await _retain_and_remove(scope, message, resolve_action)
         if scope.snapshot.guild is not None:
             # A crash can leave a copy of a message that is still there.
             scope.runtime.tasks.start(erase_undo_copies(scope, message_id), name="erase-copies")
+        elif not is_author:
+            await _notify_dm_author(scope, message)
     if (is_author and scope.caller.kind == "user") or not scope.caller.user_id:
         await remember_erasures(scope, [message_id])
 
@@ -90,6 +93,15 @@ async def remember_erasures(scope: ChannelScope, message_ids: list[int]) -> None
     records = [ErasedMessage(channel_id=scope.channel.id, id=id) for id in message_ids]
     with suppress(StorageError), best_effort("erasure record"):
         await scope.runtime.write(records)
+
+
+# On a crash: docs/develop/side-effects.md lists the exception.
+async def _notify_dm_author(scope: ChannelScope, message: Message) -> None:
+    """Tell an author that the operator has deleted their message. A DM has no audit log."""
+    with suppress(StorageError), best_effort("moderation notice"):
+        tallies = tally_messages([message]).values()
+        notices, events = await build_notices(scope, "messages_deleted", tallies)
+        await scope.runtime.write(notices, events=events)
 
 
 async def _retain_and_remove(

@@ -10,6 +10,7 @@ from contextlib import asynccontextmanager, suppress
 
 from hearth.actions.messages.files.attachments import attachment_rows
 from hearth.actions.messages.lost import cancel_missed_sweeps
+from hearth.actions.messages.notices import build_notices, tally_messages
 from hearth.actions.messages.render import try_decode_message
 from hearth.core.commits import Entity
 from hearth.core.errors import ApiError
@@ -242,11 +243,13 @@ async def _restore_batch(scope: GuildScope, page: Sequence[RetainedMessage]) -> 
     await postpone_expiry(runtime, scope.aggregate.id, "message", [item.id for item in page])
     await runtime.log.preload(scope.aggregate.id, [(item.channel_id, item.id) for item in page])
     files: list[Entity] = []
+    restored: list[Message] = []
     posted: list[asyncio.Future[None]] = []
     try:
         for retained in page:
             if (message := try_decode_message(retained.record)) is None:
                 continue
+            restored.append(message)
             if _reload_message(runtime, message) is None:
                 channel_id, author_id = message.channel_id, message.author_id
                 files += attachment_rows(message.id, channel_id, author_id, message.attachments)
@@ -261,7 +264,9 @@ async def _restore_batch(scope: GuildScope, page: Sequence[RetainedMessage]) -> 
     for outcome in outcomes:
         if outcome is not None and not isinstance(outcome, EntryExistsError | EntryNotFoundError):
             raise outcome
-    await runtime.write(files, page)
+    tallies = tally_messages(restored).values()
+    notices, events = await build_notices(scope, "messages_restored", tallies, actor="moderator")
+    await runtime.write([*files, *notices], page, events=events)
 
 
 def _mark_entries(kept: RetainedMessage, now_ms: int) -> list[LogEntry]:

@@ -4,6 +4,7 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
+from hearth.actions.moderation.notices import load_notices
 from hearth.actions.moderation.reports import my_report_object, optional_user_object
 from hearth.core.cooldowns import cooldown_left_ms
 from hearth.core.errors import (
@@ -69,12 +70,12 @@ class NonMemberScope(GuildScope):
 
 @operation("GET", "/users/@me/cases", rate=Rate(20, per=10), extension=True)
 async def get_my_cases(scope: HumanScope) -> MyCasesObject:
-    """Return the caller's reports with their outcomes, and bans with their appeals."""
+    """Return the caller's reports with their outcomes, bans with their appeals, and notices."""
     return await get_user_cases(scope.runtime, scope.caller.user_id)
 
 
 async def get_user_cases(runtime: Runtime, user_id: int) -> MyCasesObject:
-    """Return a user's reports and bans. Bans lifted on appeal stay listed for 30 days."""
+    """Return a user's reports, bans and notices. Bans lifted on appeal stay listed for 30 days."""
     metadata, wall_ms = runtime.metadata, runtime.wall_ms()
     reports, bans = (
         await metadata.list_reports_by_user(user_id),
@@ -109,6 +110,7 @@ async def get_user_cases(runtime: Runtime, user_id: int) -> MyCasesObject:
             )
             for ban, guild_id, appeal in entries
         ],
+        notices=await load_notices(runtime, user_id),
     )
 
 

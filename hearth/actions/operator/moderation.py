@@ -134,10 +134,14 @@ class StickerSelector(GuildSelector):
 
 
 class AdminBanForm(MemberSelector):
-    """The user to ban, the reason, and the period whose messages are deleted."""
+    """The user to ban, the reason, and the period whose messages are deleted.
+
+    The banned user can read the reason only with `show_reason`.
+    """
 
     reason: Annotated[str, Meta(max_length=512)] | None = None
     delete_message_seconds: DeleteSeconds = 0
+    show_reason: bool = False
 
 
 class AdminInviteForm(Struct):
@@ -457,6 +461,8 @@ async def add_ban(scope: OperatorScope, body: AdminBanForm) -> AffectedId:
     """Ban a user from a guild. The user need not be a member."""
     params = await _resolve_member(scope.runtime, body)
     await log_operator_action(scope, "add_ban", params["user_id"])
+    if body.show_reason:
+        params["show_reason"] = 1
     form = BanPut(delete_message_seconds=body.delete_message_seconds)
     await _call_as_operator(scope, ban_user_from_guild, params, form, reason=body.reason)
     return AffectedId(str(params["user_id"]))

@@ -142,7 +142,7 @@ class ClaimRequestsUpdate(ReportsUpdate):
 
 @event("USER_CASES_UPDATE", intent=USERS_ONLY_INTENT, to="user")
 class CasesUpdate(UserEvent):
-    """One of the user's reports or appeals was decided, or the user has read the outcomes."""
+    """The user has a new moderation notice or outcome of a report or appeal, or has read one."""
 
     def data(self, context: EventContext) -> Any:
         return {}

@@ -52,6 +52,7 @@ from hearth.store.metadata.queries.login_methods import (
 )
 from hearth.store.metadata.queries.member_records import MEMBER_RECORD_TABLES
 from hearth.store.metadata.queries.members import MEMBERS
+from hearth.store.metadata.queries.moderation_notices import MODERATION_NOTICES
 from hearth.store.metadata.queries.notifications import DECISIONS
 from hearth.store.metadata.queries.oauth import (
     ACCESS_TOKENS,
@@ -150,6 +151,7 @@ TABLES: tuple[Table[Any], ...] = (
     AUTOMOD_RULES,
     REPORTS,
     APPEALS,
+    MODERATION_NOTICES,
     *UNDO_TABLES,
     OWNER_ACTIONS,
     *ERASURE_TABLES,

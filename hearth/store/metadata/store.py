@@ -44,6 +44,7 @@ from hearth.store.metadata.queries.joins import JoinQueries
 from hearth.store.metadata.queries.login_methods import LoginMethodQueries
 from hearth.store.metadata.queries.member_records import MemberRecordQueries
 from hearth.store.metadata.queries.members import MemberQueries, UserLookup
+from hearth.store.metadata.queries.moderation_notices import ModerationNoticeQueries
 from hearth.store.metadata.queries.notifications import NotificationQueries
 from hearth.store.metadata.queries.oauth import OAuthQueries
 from hearth.store.metadata.queries.operator import OperatorQueries
@@ -149,6 +150,7 @@ class SqlMetadataStore(
     ReadStateQueries,
     ReceiptQueries,
     ReportQueries,
+    ModerationNoticeQueries,
     RetentionQueries,
     SanctionQueries,
     SavedMessageQueries,

@@ -56,6 +56,7 @@ FIRST_CONTACT = names("""
 ACCOUNT_WIDE = names("""
     add_favorite_channel delete_favorite_channel erase_my_former_guild restore_my_former_guild
     add_favorite_gif add_recent_gif clear_recent_gifs delete_favorite_gif
+    ack_my_notices
     ack_bulk ack_my_cases bulk_set_application_commands bulk_set_guild_application_commands
     call_in_console clear_request_log create_application create_application_command
     create_application_emoji create_console_proof create_guild_application_command

@@ -4,6 +4,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.core.moderation.automod.models import AutomodRule, RuleAction
+from hearth.core.moderation.notices import ModerationNotice
 from hearth.core.moderation.reports.models import Appeal, QuotedMessage, Report
 from hearth.store.metadata import SqlMetadataStore
 
@@ -62,9 +63,23 @@ appeal = Appeal(
     decided_at_ms=1 << 41,
     seen=True,
 )
+notice = ModerationNotice(
+    id=929,
+    user_id=BOB,
+    guild_id=GUILD,
+    kind="timeout",
+    actor="moderator",
+    reason="Too loud",
+    channel_id=CHANNEL,
+    count=2,
+    sent_at_ms=1 << 40,
+    until_ms=1 << 41,
+    seen=True,
+)
 
-REPORTS: list[Struct] = [appeal, report, rule]
+REPORTS: list[Struct] = [notice, appeal, report, rule]
 CHANGED_REPORTS: list[Struct] = [
+    replace(notice, reason=None),
     replace(appeal, answer=""),
     replace(report, context=()),
     replace(rule, keywords=()),
@@ -75,4 +90,5 @@ async def stored_reports(directory: SqlMetadataStore) -> list[Struct | None]:
     """Return the records of `REPORTS` that still exist."""
     guild = await directory.guild(GUILD)
     rules = () if guild is None else guild.automod_rules.values()
-    return [await directory.get_appeal(appeal.id), await directory.get_report(report.id), *rules]
+    cases = await directory.get_appeal(appeal.id), await directory.get_report(report.id)
+    return [*await directory.list_notices(BOB, 1), *cases, *rules]

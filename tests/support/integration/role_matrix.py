@@ -1198,6 +1198,7 @@ REST: dict[str, Row] = {
     ),
     "get_my_cases": Row(people(200)),
     "ack_my_cases": Row(PEOPLE),
+    "ack_my_notices": Row(PEOPLE, body={"last_id": "1"}),
     # This guild was not imported. `test_claims.py` has one that was.
     "list_my_claims": Row(in_guild(404, 404) | {"bot": 20001}),
     "claim_imported_author": Row(in_guild(404, 404) | {"bot": 20001}, 0, {"step": "request"}),

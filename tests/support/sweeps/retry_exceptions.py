@@ -10,6 +10,7 @@ WITHOUT_POLICY = {
         check_login_code list_message_previews login_with_code refresh_attachment_urls preview_feed
     """,
     "it sets a state, which a retry sets again or finds already set": """
+        ack_my_notices
         accept_invite ack_bulk ack_guild ack_message ack_my_cases ack_pins add_favorite_gif
         add_recent_gif create_application_command create_guild_application_command
         delete_application delete_guild_by_post delete_my_account disable_my_account logout

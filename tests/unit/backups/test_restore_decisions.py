@@ -37,7 +37,7 @@ TABLES_FROM_THE_BACKUP = {
     "it only signs tokens for other services": "signing_keys",
     "it is a community's content or record": """
         emojis stickers sounds arrivals former_names member_flags appeals moderator_notes reports
-        moderator_actions ban_sweeps deleted_channels scheduled_events
+        moderator_actions ban_sweeps deleted_channels scheduled_events moderation_notices
     """,
     "it is an import's progress, and a restore pauses the bridge": """
         imports import_cursors imported_things imported_pages origins former_access claims

@@ -6,6 +6,7 @@ from msgspec import Meta, Struct
 
 from hearth.core.ids import created_ms
 from hearth.core.messages.files.attachments import Attachment, AttachmentObject
+from hearth.core.moderation.notices import NoticeObject
 from hearth.core.serialization import Snowflake, timestamp
 from hearth.core.users.models import UserObject
 
@@ -176,10 +177,11 @@ class MyBanObject(Struct, gc=False, kw_only=True):
 
 
 class MyCasesObject(Struct, gc=False, kw_only=True):
-    """A user's own reports and bans, newest first."""
+    """A user's own reports, bans and moderation notices, newest first."""
 
     reports: list[MyReportObject]
     bans: list[MyBanObject]
+    notices: list[NoticeObject]
 
 
 def case_fields(case: Report | Appeal) -> dict[str, Any]:

@@ -217,6 +217,7 @@ POLICIES = {
     "report_authors": _content("authors in reports"),
     "report_files": _content("files of reports"),
     "appeals": _content("appeals"),
+    "moderation_notices": _content("moderation notices"),
     "ban_sweeps": _transient("message deletions after bans", _REPEAT_DELETIONS),
     "moderator_actions": Policy(
         "undoable actions", template={"action_type": 0, "effects": "[]"}, quotes_users=True

@@ -638,7 +638,7 @@ export type MyAuthorObject = { author: UserObject; claimed: boolean; moving: boo
 
 export type MyBanObject = { guild_id: string; guild_name: string; reason: string | null; lifted: boolean; appeal: MyAppealObject | null; can_appeal: boolean };
 
-export type MyCasesObject = { reports: Array<MyReportObject>; bans: Array<MyBanObject> };
+export type MyCasesObject = { reports: Array<MyReportObject>; bans: Array<MyBanObject>; notices: Array<NoticeObject> };
 
 export type MyClaimsObject = { service: string; bot: boolean; login: boolean; authors: Array<MyAuthorObject> };
 
@@ -665,6 +665,10 @@ export type NoteCreate = { content: string };
 export type NoteObject = { user_id: string; note_user_id: string; note: string };
 
 export type NotePut = { note?: string | null };
+
+export type NoticeObject = { id: string; guild_id: string | null; guild_name: string; created_at: string; kind: string; actor: string; reason: string | null; channel_id: string | null; count: number; sent_at: string | null; until: string | null; seen: boolean };
+
+export type NoticesAck = { last_id: string | number };
 
 export type NotificationSettingsBulk = { guilds: { [key: string]: NotificationSettingsPatch } };
 

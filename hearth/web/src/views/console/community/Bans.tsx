@@ -47,7 +47,7 @@ export function BanDialog(props: { guild: Id; user?: Named; onDone?: () => void;
   const [user, setUser] = createSignal(props.user?.id ?? "");
   const [reason, setReason] = createSignal("");
   const [seconds, setSeconds] = createSignal(0);
-  const run = () => consoleCall("add_ban", { guild: props.guild, user: user(), reason: reason().trim() || null, delete_message_seconds: seconds() }).then(props.onDone);
+  const run = () => consoleCall("add_ban", { guild: props.guild, user: user(), reason: reason().trim() || null, show_reason: true, delete_message_seconds: seconds() }).then(props.onDone);
   return (
     <FormDialog bad title={props.user ? words.of({ name: props.user.username }) : words.add} intro={words.intro} action={words.action} waiting={!user()} run={run} onClose={props.onClose}>
       <Show when={!props.user}>
