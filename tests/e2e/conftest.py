@@ -10,7 +10,7 @@ from playwright.async_api import Browser, async_playwright
 
 from hearth.net.rest.static import DIST
 from tests.support.e2e.browser import CHROMIUM, HEADLESS_SHELL, LOW_CPU_ARGS
-from tests.support.e2e.input_devices import replace_mouse
+from tests.support.e2e.input_devices import pace_taps, replace_mouse
 from tests.support.harness import PASSWORD, Client, Server
 from tests.support.requirements import missing
 
@@ -30,6 +30,11 @@ def seeded_data(tmp_path_factory: pytest.TempPathFactory) -> Path:
     assert created.stop() == 0
     (created.data / "location.json").unlink()  # Its copies are servers of their own.
     return created.data
+
+
+@pytest.fixture(autouse=True)
+def _single_taps(monkeypatch: pytest.MonkeyPatch) -> None:
+    pace_taps(monkeypatch)
 
 
 @pytest.fixture

@@ -22,6 +22,8 @@ import { session } from "./store/users/session.ts";
 import { unsavedKey } from "./store/users/unsavedKey.ts";
 import { painted, whenSettled } from "./store/shell/settled.ts";
 import { ServerIcon } from "./parts/shell/ServerIcon.tsx";
+import { guardRepeats } from "./ui/clicks/repeats.ts";
+import { guardShifts } from "./ui/clicks/shifts.ts";
 import { isApp } from "./ui/install.ts";
 import { keepScrollPositions } from "./ui/history/scroll.ts";
 import { whenStyled } from "./ui/loading/stylesheet.ts";
@@ -185,6 +187,8 @@ function start(): void {
   // Without a service worker, no page opens while the server is away.
   if (navigator.serviceWorker) createRoot(() => whenSettled(() => import("./actions/shell/offline.ts").then((offline) => offline.prepare(isApp()))));
   guardImeKeys();
+  guardRepeats();
+  guardShifts();
   unlockEffectsOnGesture();
   resume();
   keepStatus();

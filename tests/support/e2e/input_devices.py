@@ -3,6 +3,8 @@
 A click becomes keys or a tap, and a right click becomes the menu key or a long press.
 """
 
+import asyncio
+import time
 from collections.abc import Awaitable, Callable
 from functools import partialmethod
 from typing import Any
@@ -15,6 +17,9 @@ from tests.support.e2e.phone import Finger
 
 FURTHEST = 150
 """Maximum keys to reach an element."""
+
+DOUBLE_TAP_S = 0.35
+"""The client takes two taps on one spot within this time for one."""
 
 NEXT_KEY = """element => {
   const stop = "a, button, input, select, textarea, summary, article, [tabindex], [role^=menuitem]";
@@ -96,6 +101,20 @@ def after_reaching(action: Callable[..., Awaitable[Any]]) -> Callable[..., Await
         return await action(target, *values, **options)
 
     return act
+
+
+def pace_taps(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Keep Playwright's taps as far apart as a person's. Quicker ones would be a double tap."""
+    tap = Locator.tap
+    ready_at = 0.0
+
+    async def paced(target: Locator, **options: Any) -> None:
+        nonlocal ready_at
+        await asyncio.sleep(ready_at - time.monotonic())
+        await tap(target, **options)
+        ready_at = time.monotonic() + DOUBLE_TAP_S
+
+    monkeypatch.setattr(Locator, "tap", paced)
 
 
 def replace_mouse(device: str, monkeypatch: pytest.MonkeyPatch) -> None:

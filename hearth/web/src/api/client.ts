@@ -167,8 +167,6 @@ export async function request<T = unknown>(method: string, path: string, options
       reply = await (options.keepalive ? send() : skipsQueue ? sendRepeatable(send) : sendChange(send, { path, isRepeatable: canRepeat, isLarge }));
       // A proxy that reports an error may still deliver the request.
       isSettled = attempts === 1 && reply.status < 500;
-      // Only the response to the first attempt was lost.
-      if (attempts > 1 && method === "DELETE" && reply.status === 404) return null as T;
       // The header drops up to a second. An error page may come from a proxy with another clock.
       if (reply.ok) sampleClock(Date.parse(reply.headers.get("date") ?? ""), performance.now() - sentAt + 1000);
       if (reply.status !== 204) data = await reply.json();
@@ -183,6 +181,8 @@ export async function request<T = unknown>(method: string, path: string, options
       options.onHeaders?.(reply.headers);
       return data as T;
     }
+    // It's gone either way: somebody else was first, or the response to an earlier attempt was lost.
+    if (method === "DELETE" && reply.status === 404) return null as T;
     const refusal = refusalOf(reply.status, data);
     if (reply.status === 429 && waits < MOST_WAITS) {
       const wait = (data as { retry_after?: number }).retry_after ?? 1;

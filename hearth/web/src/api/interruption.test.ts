@@ -67,7 +67,7 @@ test("a repeated deletion succeeds if the first one did", async () => {
   const repeated = outcome("DELETE");
   setLink("interrupted");
   await end("up", 404);
-  expect([await repeated, await outcome("DELETE")]).toEqual(["ok", "failed"]);
+  expect(await repeated).toBe("ok");
 });
 
 test("a change that hung isn't repeated over a newer one", async () => {

@@ -1,29 +1,42 @@
 // Buttons: one with words, one with an icon and a name.
-import { type JSX, Show, splitProps } from "solid-js";
+import { children, type JSX, Show, splitProps } from "solid-js";
 import styles from "./Button.module.css";
+import { createPending } from "./clicks/pending.ts";
 import { Icon, type IconName } from "./Icon.tsx";
 
 type Base = JSX.ButtonHTMLAttributes<HTMLButtonElement>;
 
-/** A button with words. Use `primary` once per screen, for its main action, and `bad` for actions that delete. */
+/**
+ * A button with words. Use `primary` once per screen, for its main action, and `bad` for actions that delete.
+ *
+ * It is busy by itself while an `attempt` or a `sending` that its click started is pending.
+ */
 export function Button(
   props: Base & { kind?: "primary" | "plain" | "quiet" | "bad"; icon?: IconName; wide?: boolean; busy?: boolean },
 ): JSX.Element {
   const [own, rest] = splitProps(props, ["kind", "icon", "wide", "busy", "children", "class", "disabled"]);
+  const label = children(() => own.children);
+  const [isPending, noteClick] = createPending(label);
+  const isBusy = () => own.busy || isPending();
+  const guard = (event: MouseEvent) => {
+    if (!isBusy()) return noteClick(event);
+    event.preventDefault();
+    event.stopPropagation();
+  };
   return (
     <button
       type="button"
       {...rest}
       disabled={own.disabled}
       // A disabled button would lose the focus, so a busy one only ignores clicks.
-      aria-disabled={own.busy || rest["aria-disabled"]}
-      on:click={(event) => own.busy && (event.preventDefault(), event.stopPropagation())}
+      aria-disabled={isBusy() || rest["aria-disabled"]}
+      on:click={guard}
       class={`${styles.button} ${styles[own.kind ?? "plain"]} ${own.class ?? ""}`}
       classList={{ [styles.wide as string]: own.wide ?? false }}
-      aria-busy={own.busy ? "true" : undefined}
+      aria-busy={isBusy() ? "true" : undefined}
     >
       <Show when={own.icon}>{(name) => <Icon name={name()} size={18} />}</Show>
-      <span>{own.children}</span>
+      <span>{label()}</span>
     </button>
   );
 }

@@ -5,14 +5,12 @@ import { common } from "../i18n/common.ts";
 import { unsaved } from "../i18n/unsaved.ts";
 import { backCloses } from "./back.ts";
 import { Button, IconButton } from "./Button.tsx";
+import { isSecondPress } from "./clicks/repeats.ts";
 import { coverPage } from "./cover.ts";
 import { narrow } from "./media.ts";
 import styles from "./Dialog.module.css";
 import { holdPage, trackTyping } from "./unsaved/typing.ts";
 import { navigation } from "../i18n/navigation.ts";
-
-/** The second press of a double click on the button that opened the dialog comes within this time. */
-const DOUBLE_MS = 500;
 
 /** Removes the open question about typed text. */
 const [question, setQuestion] = createSignal<() => void>();
@@ -102,12 +100,10 @@ export function Dialog(props: {
   // The focused element leaves with its page.
   createEffect(on(isSubpage, () => dialog.querySelector("button")?.focus(), { defer: true }));
   holdPage({ hasText: () => hasText(), ask: (proceed, cause) => dismiss(cause === "history" ? undefined : proceed), linksOnly: true });
-  const opened = performance.now();
   let typed = false;
   /** Close by a click beside the dialog, unless that would lose typed text. */
   const beside = (event: PointerEvent) => {
-    const double = performance.now() - opened < DOUBLE_MS;
-    if (event.target === dialog && !double && !typed) props.onClose();
+    if (event.target === dialog && !isSecondPress(event) && !typed) props.onClose();
   };
   return (
     <dialog

@@ -1,5 +1,6 @@
 // A long list that renders more rows when its last row comes into view.
 import { children, createEffect, createMemo, createSignal, For, type JSX, on, onCleanup } from "solid-js";
+import { guardTouches } from "./clicks/shifts.ts";
 
 /** Rows rendered at a time. */
 const STEP = 100;
@@ -20,6 +21,7 @@ export function GradualFor<T>(props: Props<T> & { step?: number }): JSX.Element 
       {props.children}
     </For>
   ));
+  guardTouches(shown, () => rows.toArray().find((row) => row instanceof Element)?.parentElement);
   // Observe the last row itself: keyboard users reach it, but nothing behind it.
   const sight = new IntersectionObserver((entries) => entries.some((one) => one.isIntersecting) && setMost(most() + step));
   onCleanup(() => sight.disconnect());

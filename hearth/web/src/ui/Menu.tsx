@@ -1,6 +1,7 @@
 // A menu: a pop-up at a button or at the pointer, and a bottom sheet on touch screens.
 import { type JSX, onCleanup } from "solid-js";
 import { type Box, boxOf, pointBox } from "./beside.ts";
+import { isSecondPress } from "./clicks/repeats.ts";
 import type { IconName } from "./Icon.tsx";
 import styles from "./Menu.module.css";
 import type { MenuProps } from "./menus/MenuList.tsx";
@@ -56,7 +57,7 @@ export function Menu(props: MenuProps & { at: Spot }): JSX.Element {
   let menu!: HTMLDivElement;
   const before = document.activeElement as HTMLElement | null;
   const outside = (event: PointerEvent) => {
-    if (!menu.contains(event.target as Node)) props.onClose();
+    if (!menu.contains(event.target as Node) && !isSecondPress(event)) props.onClose();
   };
   const keys = (event: KeyboardEvent) => {
     if (event.key === "Escape" || event.key === "Tab") props.onClose();

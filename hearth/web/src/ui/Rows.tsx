@@ -2,7 +2,9 @@
 import { createEffect, type JSX, type Resource } from "solid-js";
 import { createStore, reconcile } from "solid-js/store";
 import { Gradual } from "./Gradual.tsx";
+import { onGone } from "./loading/gone.ts";
 import { LoadError } from "./loading/LoadError.tsx";
+import { loadOf } from "./loading/resource.ts";
 import styles from "./Rows.module.css";
 
 /** `list` is the part of `found` to show, for example after a search. */
@@ -12,6 +14,7 @@ export function Rows<T>(props: {
   nothing: string;
   children: (one: T) => JSX.Element;
 }): JSX.Element {
+  onGone(() => loadOf(props.found)?.retry());
   return (
     <LoadError of={props.found}>
       <Gradual class={styles.rows} each={props.list ?? props.found.latest ?? []} fallback={<li class="soft">{props.found.loading ? "…" : props.nothing}</li>}>

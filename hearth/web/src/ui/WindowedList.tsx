@@ -1,5 +1,6 @@
 // A long list with rows of one height, `--row-height`. Only the rows in and near the view have elements.
 import { createMemo, createSignal, For, type JSX, onCleanup, onMount } from "solid-js";
+import { guardTouches } from "./clicks/shifts.ts";
 import { createRowWindow } from "./rowWindow.ts";
 import styles from "./WindowedList.module.css";
 
@@ -40,6 +41,8 @@ export function WindowedList<T>(props: WindowedListProps<T>): JSX.Element {
     const kept = [props.keep, focused()];
     return props.each.filter((item, index) => isNear(index) || isEdge(index) || kept.includes(item));
   });
+
+  guardTouches(() => props.each, list);
 
   let element!: HTMLUListElement;
   const sizes = new ResizeObserver(() => noteResize());

@@ -1,6 +1,8 @@
 // Short messages at the bottom of the window that disappear by themselves.
 import { createSignal, For, type JSX, onMount } from "solid-js";
 import { reasonOf } from "../core/api/refusal.ts";
+import { holdButton } from "./clicks/pending.ts";
+import { reloadIfGone } from "./loading/gone.ts";
 import styles from "./toast.module.css";
 
 const LASTS_MS = 6000;
@@ -35,9 +37,10 @@ export function say(text: string, bad = false, { unseen = false } = {}): void {
 /** Run some work and show its error, if any. Return whether it succeeded. */
 export async function attempt(work: () => Promise<unknown>): Promise<boolean> {
   try {
-    await work();
+    await holdButton(work());
     return true;
   } catch (error) {
+    reloadIfGone(error);
     say(reasonOf(error), true);
     return false;
   }

@@ -1,6 +1,5 @@
 // Requests behind the lists of pins, mentions and reactions.
 import { request } from "../../api/client.ts";
-import { Refusal } from "../../core/api/refusal.ts";
 import type { Emoji, Id, Message, User } from "../../core/api/types.ts";
 import { learn } from "../../store/users/users.ts";
 import { emojiPath } from "./unfinished.ts";
@@ -30,12 +29,7 @@ export async function listMentions(
 
 /** Remove a message from the list of mentions. */
 export async function dismissMention(messageId: Id): Promise<void> {
-  try {
-    await request("DELETE", `/users/@me/mentions/${messageId}`);
-  } catch (error) {
-    // The server stops listing an old mention once it's read.
-    if (!(error instanceof Refusal && error.status === 404)) throw error;
-  }
+  await request("DELETE", `/users/@me/mentions/${messageId}`);
 }
 
 export async function restoreMention(messageId: Id): Promise<void> {

@@ -225,8 +225,7 @@ async function replay(
   } catch (error) {
     if (isTemporary(error)) throw error;
     if (queued) return reactionWords.notSent({ reason: reasonOf(error) });
-    const isGone = method === "DELETE" && error instanceof Refusal && error.status === 404;
-    if (!isGone) return words.pending.changeFailed({ reason: reasonOf(error) });
+    return words.pending.changeFailed({ reason: reasonOf(error) });
   }
   return undefined;
 }

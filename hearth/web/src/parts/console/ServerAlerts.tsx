@@ -46,7 +46,7 @@ export default function ServerAlerts(): JSX.Element {
               </p>
             </div>
             <Show when={open().length > 1}>
-              <IconButton icon="chevron" size={18} class={styles.next} label={words.next} onClick={() => setTurns(at() + 1)} />
+              <IconButton icon="chevron" size={18} class={styles.next} label={words.next} data-repeats onClick={() => setTurns(at() + 1)} />
             </Show>
             <IconButton icon="close" size={18} label={words.hide} onClick={() => setHidden({ ...hidden(), [alert().key]: content(alert()) })} />
           </section>

@@ -67,7 +67,7 @@ export function Banners(props: { children: JSX.Element }): JSX.Element {
         <Enqueue.Provider value={enqueue}>{props.children}</Enqueue.Provider>
       </div>
       <Show when={queue().length > 1}>
-        <button type="button" onClick={() => setSelected(queue()[position() + 1])} data-tip={navigation.nextNotice}>
+        <button type="button" data-repeats onClick={() => setSelected(queue()[position() + 1])} data-tip={navigation.nextNotice}>
           <span class="unseen">{navigation.nextNotice}</span> +{queue().length - 1}
         </button>
       </Show>

@@ -2,6 +2,7 @@
 import { type JSX, onCleanup, onMount } from "solid-js";
 import { backCloses } from "../../ui/back.ts";
 import type { Box } from "../../ui/beside.ts";
+import { isSecondPress } from "../../ui/clicks/repeats.ts";
 import { putBeside } from "../../ui/placement.ts";
 import { touch } from "../../ui/media.ts";
 import { BottomSheet } from "../../ui/menus/BottomSheet.tsx";
@@ -63,6 +64,7 @@ function Panel(props: Props & { floating?: boolean }): JSX.Element {
 function float(panel: HTMLElement, beside: Box): void {
   const position = () => putBeside(panel, beside, "right");
   const onPointerDown = (event: PointerEvent) => {
+    if (isSecondPress(event)) return;
     // While a menu is open, a press outside closes only the menu.
     if (!panel.contains(event.target as Node) && !document.querySelector("[role=menu]")) hideProfile();
   };

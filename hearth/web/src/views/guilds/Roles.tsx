@@ -149,7 +149,7 @@ function Editor(props: { guildId: Id; role: Role; tab: Tab; onTab: (tab: Tab) =>
       <Show when={tab() === "display"}>
         <div class={own.head}>
           <TextField label={text.name} maxlength="100" disabled={!can()} value={look().name} onInput={(event) => set({ name: event.currentTarget.value })} />
-          <span class={own.move} role="group" aria-label={text.order}>
+          <span class={own.move} role="group" aria-label={text.order} data-repeats>
             <IconButton icon="chevron" class={own.up} label={text.higher} disabled={!can()} onClick={() => move(-1)} />
             <IconButton icon="chevron" label={text.lower} disabled={!can()} onClick={() => move(1)} />
           </span>

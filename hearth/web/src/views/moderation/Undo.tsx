@@ -100,8 +100,7 @@ function Deleted(props: { guildId: Id; only?: Id }): JSX.Element {
                 </p>
               </UndoEffects>
               <div class={styles.buttons}>
-                {/* The second click of a double click would restore the row that has moved up. */}
-                <Button aria-describedby={`action-${action.id}`} busy={busy() === action.id} disabled={isBlocked(action)} onClick={(event) => event.detail < 2 && ask(action)}>
+                <Button aria-describedby={`action-${action.id}`} busy={busy() === action.id} disabled={isBlocked(action)} onClick={() => ask(action)}>
                   {words.restore}
                 </Button>
                 <Show when={guilds[props.guildId]?.owner_id === myId()}>

@@ -82,7 +82,7 @@ export function VoiceMessage(props: { url: string; seconds: number; waveform: st
         />
       </div>
       <span class={styles.time}>{broken() ? words.broken : minutes(playing() || at() > 0 ? at() : props.seconds)}</span>
-      <button type="button" class={styles.speed} aria-label={words.speed({ speed: speed() })} onClick={faster}>
+      <button type="button" class={styles.speed} data-repeats aria-label={words.speed({ speed: speed() })} onClick={faster}>
         {speed()}×
       </button>
       <Show when={props.file}>

@@ -149,7 +149,7 @@ export function EmojiGrid(props: { asked: Omit<Asked, "at">; standardOnly?: bool
         <>
           <SkinTone />
           <Show when={isDocked && props.asked.erase}>
-            {(erase) => <IconButton icon="backspace" label={pickers.emoji.erase} tip="above" onClick={(event) => withoutKeyboard(erase(), event.currentTarget)} />}
+            {(erase) => <IconButton icon="backspace" data-repeats label={pickers.emoji.erase} tip="above" onClick={(event) => withoutKeyboard(erase(), event.currentTarget)} />}
           </Show>
         </>
       }

@@ -2,6 +2,7 @@
 import { type JSX, onCleanup, onMount } from "solid-js";
 import { backCloses } from "../../../ui/back.ts";
 import { anchorOf, type Box } from "../../../ui/beside.ts";
+import { isSecondPress } from "../../../ui/clicks/repeats.ts";
 import { putBeside } from "../../../ui/placement.ts";
 import { touch } from "../../../ui/media.ts";
 import { dock } from "./dock.ts";
@@ -49,6 +50,7 @@ export function PickerPanel(props: Props): JSX.Element {
 
   function closeIfOutside(event: Event): void {
     const target = event.target as Element;
+    if (event instanceof PointerEvent && isSecondPress(event)) return;
     if (isDocked && target.closest("[data-keeps-picker]")) return;
     if (!panel.contains(target) && !opener?.contains(target)) props.onClose();
   }

@@ -129,6 +129,7 @@ export function TileGrid(props: Props): JSX.Element {
     <div
       ref={props.ref}
       class={styles.list}
+      data-repeats
       data-compact={props.compact || undefined}
       style={{ "--columns": props.columns, "--row": `${props.rowPx}px` }}
       onScroll={onScroll}

@@ -182,7 +182,7 @@ export default function Search(props: { channel?: Channel }): JSX.Element {
               <span class="soft small">
                 {words.page({ at: search.page + 1, count: pages() })}
               </span>
-              <Button disabled={!search.cursors?.[search.page]} onClick={() => turn(search.page + 1)}>
+              <Button data-repeats disabled={!search.cursors?.[search.page]} onClick={() => turn(search.page + 1)}>
                 {words.next}
               </Button>
             </nav>

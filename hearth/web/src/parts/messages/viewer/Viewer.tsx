@@ -136,6 +136,7 @@ export default function Viewer(props: { viewing: Viewing; onClose: () => void })
           class={`${styles.side} ${styles.previous}`}
           icon="chevron"
           label={words.previous}
+          data-repeats
           onClick={() => carousel()?.step(-1)}
         />
       </Show>
@@ -144,6 +145,7 @@ export default function Viewer(props: { viewing: Viewing; onClose: () => void })
           class={`${styles.side} ${styles.next}`}
           icon="chevron"
           label={words.next}
+          data-repeats
           onClick={() => carousel()?.step(1)}
         />
       </Show>

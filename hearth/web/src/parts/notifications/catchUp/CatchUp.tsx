@@ -118,7 +118,14 @@ export default function CatchUp(): JSX.Element {
       <div class={styles.bar}>
         <h2>{text.title}</h2>
         <span class="soft grow">{pass.current() && text.remaining({ count: pass.remaining() })}</span>
-        <Button kind="quiet" icon="restore" disabled={!pass.lastStep()} aria-keyshortcuts="Control+Z" onClick={commands.undo}>
+        <Button
+          kind="quiet"
+          icon="restore"
+          disabled={!pass.lastStep()}
+          aria-keyshortcuts="Control+Z"
+          data-repeats
+          onClick={commands.undo}
+        >
           {text.undo}
         </Button>
         <IconButton icon="close" label={common.close} onClick={close} />
@@ -140,7 +147,7 @@ export default function CatchUp(): JSX.Element {
       </div>
       <Show when={pass.current()}>
         <div class={styles.actions}>
-          <Button aria-keyshortcuts="ArrowLeft" onClick={commands.skip}>
+          <Button aria-keyshortcuts="ArrowLeft" data-repeats onClick={commands.skip}>
             <kbd aria-hidden="true">←</kbd> {text.skip}
           </Button>
           <Button kind="primary" aria-keyshortcuts="ArrowRight" onClick={commands.read}>

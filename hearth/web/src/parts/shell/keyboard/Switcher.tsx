@@ -28,6 +28,7 @@ import { seemsConnected } from "../../../store/users/session.ts";
 import { backCloses } from "../../../ui/back.ts";
 import { Badge } from "../../../ui/Badge.tsx";
 import offered from "../../../ui/Choices.module.css";
+import { isSecondPress } from "../../../ui/clicks/repeats.ts";
 import { coverPage } from "../../../ui/cover.ts";
 import { narrow } from "../../../ui/media.ts";
 import { Icon } from "../../../ui/Icon.tsx";
@@ -169,7 +170,7 @@ export function Switcher(props: { onClose: () => void }): JSX.Element {
       aria-modal="true"
       popover="manual"
       onMouseDown={(event) => event.target !== field && event.preventDefault()}
-      onPointerDown={(event) => event.target === dialog && props.onClose()}
+      onPointerDown={(event) => event.target === dialog && !isSecondPress(event) && props.onClose()}
     >
       <label class={styles.line} data-search>
         <Icon name="search" />

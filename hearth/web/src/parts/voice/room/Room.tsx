@@ -49,20 +49,21 @@ export default function Room(props: { channel: Channel; strip?: boolean }): JSX.
   makeBackgroundInert(() => (immersive() ? (field.parentElement ?? undefined) : undefined));
   // The first click of a double click rearranges the tiles, so the second one can land anywhere.
   let clickedKey: string | undefined;
-  const detectDoubleClick = (event: MouseEvent) => {
+  const noteClick = (event: MouseEvent) => {
     if (event.detail < 2) clickedKey = (event.target as Element).closest<HTMLElement>("[data-enlarges]")?.dataset.enlarges;
-    else if (event.detail === 2 && clickedKey && here()) {
-      event.stopPropagation();
-      setSpotlight(clickedKey);
-      fullScreen.toggle();
-    }
+  };
+  const enlarge = () => {
+    if (!clickedKey || !here()) return;
+    setSpotlight(clickedKey);
+    fullScreen.toggle();
   };
   const [size, setSize] = createSignal({ width: 800, height: 450 });
   let field!: HTMLUListElement;
   onMount(() => {
     const watcher = new ResizeObserver(() => setSize({ width: field.clientWidth, height: field.clientHeight }));
     watcher.observe(field);
-    field.parentElement?.addEventListener("click", detectDoubleClick, true);
+    field.parentElement?.addEventListener("click", noteClick, true);
+    field.parentElement?.addEventListener("dblclick", enlarge);
     onCleanup(() => {
       watcher.disconnect();
       wantPictures("room", {});

@@ -55,7 +55,7 @@ export default function Soundboard(props: { onClose: () => void }): JSX.Element 
           <For each={group.sounds}>
             {(sound) => (
               <li>
-                <button type="button" class={styles.sound} aria-label={text.play({ name: sound.name })} disabled={silenced()} onClick={() => play(sound)}>
+                <button type="button" class={styles.sound} data-repeats aria-label={text.play({ name: sound.name })} disabled={silenced()} onClick={() => play(sound)}>
                   <SoundEmoji sound={sound} />
                   <bdi class="cut">{sound.name}</bdi>
                 </button>

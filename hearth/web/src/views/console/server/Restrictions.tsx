@@ -69,7 +69,6 @@ export function Restrictions(): JSX.Element {
     const decision = { lift, kind: kind() };
     ask({ ...words, run: () => decide(decision) });
   };
-  // Without the question, a double click would also lift the row that moves up.
   const lift = (one: Restriction) =>
     ask({
       title: text.liftOneTitle,
