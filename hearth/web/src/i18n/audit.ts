@@ -3,6 +3,7 @@ import { texts } from "./index.ts";
 
 export const audit = texts("audit", {
   title: "Audit log",
+  revert: "Revert {name}'s actions",
   who: "User",
   everyone: "Everyone",
   what: "Action",

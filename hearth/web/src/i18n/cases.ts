@@ -72,7 +72,7 @@ export const cases = texts("cases", {
   },
   mine: {
     title: "Reports and bans",
-    none: "You haven't reported anything, and you aren't banned anywhere. To report a message or a person, open their menu.",
+    empty: "You haven't reported anything, and no moderator has acted against you. To report a message or a person, open their menu.",
     banned: "You're banned from {name}",
     wasBanned: "Your ban from {name} was lifted",
     reason: "Reason for the ban: {reason}",
@@ -86,6 +86,7 @@ export const cases = texts("cases", {
     waiting: "Your appeal is waiting for a decision.",
     denied: "You can appeal again 30 days after the decision.",
     lifted: "You can rejoin with an invite.",
+    rejoin: "Open the invite",
     ofMessage: "You reported a message by {name}",
     ofPerson: "You reported {name}",
     outcomes: {

@@ -32,6 +32,7 @@ export const composer = texts("composer", {
     deleted: "This account was deleted. You can still read the conversation.",
     stranger: "You don't share a community, so you can only read this conversation. To continue it, add them as a friend.",
     timedOut: "You're timed out until {time}. You can still read messages.",
+    seeWhy: "See why",
   },
   slow: {
     on: "Slowmode: one message every {time}.",

@@ -160,8 +160,8 @@ export const dialogs = texts("dialogs", {
     week: "Last 7 days",
     nickname: "Nickname",
     reason: "Reason",
-    reasonHint: "Shown in the audit log.",
-    banReasonHint: "The banned person can read this reason, but not your name. Also shown in the audit log.",
+    privateReasonHint: "Shown only in the audit log.",
+    sharedReasonHint: "They'll see this reason, but not your name. Also shown in the audit log.",
   },
   direct: {
     title: "New message",

@@ -52,6 +52,14 @@ export const permissions = texts("permissions", {
     CREATE_EVENTS: "Create events",
     MANAGE_EVENTS: "Manage events",
   },
+  /** Discord's permissions that the editors leave out. Imports and bots can still set them. */
+  inertNames: {
+    SEND_TTS_MESSAGES: "Send text-to-speech messages",
+    VIEW_GUILD_INSIGHTS: "View community insights",
+    USE_EMBEDDED_ACTIVITIES: "Use activities",
+    VIEW_CREATOR_MONETIZATION_ANALYTICS: "View monetization analytics",
+    USE_EXTERNAL_APPS: "Use external apps",
+  },
   hints: {
     ADMINISTRATOR: "Grants every permission and bypasses channel permissions. Only give it to people you fully trust.",
     VIEW_CHANNEL: "See text and voice channels, and read messages in them.",
@@ -101,7 +109,6 @@ export const permissions = texts("permissions", {
     CREATE_EVENTS: "Create events and edit their own.",
     MANAGE_EVENTS: "Edit, start and cancel any event.",
   },
-  unnamed: "“{name}”",
   editor: {
     advanced: "Advanced permissions",
     target: "Permissions for",

@@ -193,6 +193,7 @@ export const guildRows: Table = {
     APPEALS_UPDATE: reloadsQueue("appeals"),
     GUILD_BAN_REMOVE: reloadsQueue("appeals"),
     CLAIM_REQUESTS_UPDATE: reloadsQueue("imported"),
+    GUILD_DELETE: ({ invalidates }) => invalidates({ id: GUILD }, () => versionOf("mine")),
     USER_CASES_UPDATE: ({ invalidates }) => invalidates({}, () => versionOf("mine")),
   },
   "store/community/joinRequests.ts": {

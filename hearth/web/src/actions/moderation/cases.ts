@@ -28,6 +28,11 @@ export const myCases = (): Promise<MyCases> => request("GET", "/users/@me/cases"
 
 export const readOutcomes = (): Promise<void> => request("POST", "/users/@me/cases/ack");
 
+/** Mark the notices about moderators' actions as read, up to the newest one that was shown. */
+export async function readNotices(lastId: Id): Promise<void> {
+  await request("POST", "/users/@me/cases/notices/ack", { body: { last_id: lastId } });
+}
+
 /** Return the first pages of a queue, the newest first. */
 export async function listQueue<Kind extends keyof Queues>(guildId: Id, kind: Kind, decided = false, pages = 1): Promise<Queues[Kind][]> {
   const found: Queues[Kind][] = [];

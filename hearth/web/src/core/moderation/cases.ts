@@ -65,9 +65,41 @@ export interface MyBan {
   can_appeal: boolean;
 }
 
+export type NoticeKind =
+  | "timeout"
+  | "timeout_ended"
+  | "kick"
+  | "sso_removal"
+  | "prune"
+  | "ban"
+  | "unban"
+  | "membership_restored"
+  | "admitted"
+  | "nickname"
+  | "thread_deleted"
+  | "messages_deleted"
+  | "messages_restored";
+
+/** What moderators did to the user or their messages. */
+export interface MyNotice {
+  id: Id;
+  guild_id: Id | null;
+  guild_name: string;
+  created_at: string;
+  kind: NoticeKind;
+  actor: "moderator" | "bot" | "automod" | "operator";
+  reason: string | null;
+  channel_id: Id | null;
+  count: number;
+  sent_at: string | null;
+  until: string | null;
+  seen: boolean;
+}
+
 export interface MyCases {
   reports: MyReport[];
   bans: MyBan[];
+  notices: MyNotice[];
 }
 
 /** Return whether a report or an appeal has an outcome that its author has not read. */

@@ -23,6 +23,33 @@ test.each<[ModeratorCommand, string, Partial<CommandArguments>]>([
   expect(parseArguments(command, text, false)).toEqual({ reason: "", ...expected });
 });
 
+test.each([
+  ["2 months", 60 * 86_400],
+  ["1.5h", 5400],
+  ["1,5 hours", 5400],
+  [".5d", 43_200],
+  ["1h30", 5400],
+  ["1h30 min", 5400],
+  ["1 hour and 30 minutes", 5400],
+  ["1 hr, 30 mins.", 5400],
+  ["an hour and a half", 5400],
+  ["half an hour", 1800],
+  ["for two days", 172_800],
+  ["2 wks:", 1_209_600],
+  ["10-minute", 600],
+])("a timeout of %s", (typed, seconds) => {
+  expect(parseArguments("timeout", `bob ${typed} spam`, false)).toEqual({ name: "bob", seconds, reason: "spam" });
+});
+
+test.each(["2 huors", "5 minuts spam", "10x", "1:30", "1/2 hour", "1.5", "-5m", "1,000s", "1h 30", "1h 30 minuts", "2d4"])(
+  "a timeout of %s is unclear",
+  (typed) => expect(parseArguments("timeout", `bob ${typed}`, false).hasUnclearDuration).toBe(true),
+);
+
+test.each(["2nd offense", "a second offense", "for spamming", "a troll"])("%s is a reason", (reason) => {
+  expect(parseArguments("timeout", `2pac ${reason}`, false)).toEqual({ name: "2pac", reason });
+});
+
 test("in a reply, only a mention names somebody else", () => {
   expect(parseArguments("ban", "spam bot", true)).toEqual({ reason: "spam bot" });
   expect(parseArguments("ban", "@bob spam", true)).toEqual({ name: "bob", reason: "spam" });

@@ -1,6 +1,7 @@
 // Reads the arguments of /ban, /kick, /timeout and /purge.
 import type { Id, Member } from "../api/types.ts";
 import type { ModeratorCommand } from "../messages/editor/shorthand.ts";
+import { readDuration, resemblesUnit } from "../time/typedDuration.ts";
 
 export interface CommandArguments {
   userId?: Id;
@@ -8,6 +9,8 @@ export interface CommandArguments {
   name?: string;
   /** The length of a timeout. */
   seconds?: number;
+  /** Whether the text has something like a length of time, which wasn't fully understood. */
+  hasUnclearDuration?: boolean;
   /** The number of messages to purge. */
   count?: number;
   reason: string;
@@ -15,10 +18,13 @@ export interface CommandArguments {
 
 const USER = /^(?:<@!?(\d{1,20})>|(\d{15,20}))(?:\s+|$|(?<=>))/;
 const COUNT = /^(\d{1,14})(?:\s+|$)/;
-const DURATION = /^(\d{1,7}) ?(s|secs?|seconds?|m|mins?|minutes?|h|hrs?|hours?|d|days?|w|weeks?)(?:\s+|$|(?=\d))/i;
 const MINUTES = /^(\d{1,7})(?:\s+|$)/;
+/** A number, but no ordinal as in "2nd offense". */
+const NUMERIC = /^(?:for\s+)?[-+.]?\d(?!\d*(?:st|nd|rd|th)\b)/i;
 const WORD = /^@?(\S+)\s*/;
-const UNIT_SECONDS: Record<string, number> = { s: 1, m: 60, h: 3600, d: 86_400, w: 604_800 };
+
+/** Return whether a text starts with a number and something close to a unit, as in "2 huors". */
+const hasMisspelledUnit = (text: string): boolean => resemblesUnit(/^\d+\s+(\p{L}+)/u.exec(text)?.[1] ?? "");
 
 /** In a reply, the member is already chosen, so a plain first word starts the reason. A purge by number has none. */
 export function parseArguments(command: ModeratorCommand, text: string, isReply: boolean): CommandArguments {
@@ -34,12 +40,12 @@ export function parseArguments(command: ModeratorCommand, text: string, isReply:
   // The amount can come before or after the member.
   function takeAmount(): void {
     if (command === "purge" && result.count === undefined && COUNT.test(rest)) result.count = Number(take(COUNT)?.[1]);
-    while (command === "timeout" && DURATION.test(rest)) {
-      const [, amount, unit = ""] = take(DURATION) ?? [];
-      result.seconds = (result.seconds ?? 0) + Number(amount) * (UNIT_SECONDS[unit.charAt(0).toLowerCase()] ?? 0);
-    }
-    if (command === "timeout" && result.seconds === undefined && MINUTES.test(rest))
-      result.seconds = Number(take(MINUTES)?.[1]) * 60;
+    if (command !== "timeout" || result.seconds !== undefined) return;
+    const duration = readDuration(rest.replace(/^for\s+/i, ""));
+    if (duration) {
+      result.seconds = duration.seconds;
+      rest = duration.rest;
+    } else if (MINUTES.test(rest) && !hasMisspelledUnit(rest)) result.seconds = Number(take(MINUTES)?.[1]) * 60;
   }
 
   // Choosing the command in the list types an "@", which may still be there.
@@ -49,6 +55,9 @@ export function parseArguments(command: ModeratorCommand, text: string, isReply:
   if (user) result.userId = user[1] ?? user[2];
   else if (!isReply || rest.startsWith("@") || result.count !== undefined) result.name = take(WORD)?.[1];
   takeAmount();
+  // After a duration, a number may start the reason, as in "1h 3 strikes".
+  const isUnclear = result.seconds === undefined ? NUMERIC.test(rest) : /^\d+$/.test(rest) || hasMisspelledUnit(rest);
+  if (command === "timeout" && isUnclear) result.hasUnclearDuration = true;
   result.reason = rest;
   return result;
 }

@@ -2,6 +2,7 @@
 import { fold } from "../text/words.ts";
 import { fieldTime, type FieldType } from "./fields.ts";
 import { dateOrder, region, wordLocale } from "./time.ts";
+import { readDuration } from "./typedDuration.ts";
 
 /** Where a date without a year lies, or a weekday. */
 type Direction = "past" | "future";
@@ -264,5 +265,8 @@ function momentIn(text: string, nowMs: number): string | null {
 export function parseField(type: FieldType, typed: string, nowMs: number): string | null {
   const text = normalize(typed);
   if (type === "time") return clockIn(text, true);
+  // Without "in", "2h" is a time of day. Whole days are calendar days, which still need a time.
+  const delay = type !== "date" && /^\s*in\s/i.test(typed) ? readDuration(typed.trim().slice(2).trim()) : undefined;
+  if (delay && !delay.rest && delay.seconds % 86_400) return fieldTime(nowMs + delay.seconds * 1000);
   return type === "date" ? dayIn(text, nowMs) : momentIn(text, nowMs);
 }

@@ -26,6 +26,8 @@ addStore({
     APPEALS_UPDATE: changed("appeals"),
     GUILD_BAN_REMOVE: changed("appeals"),
     CLAIM_REQUESTS_UPDATE: changed("imported"),
+    // A removal has no event of its own for its notice.
+    GUILD_DELETE: (d: { unavailable?: boolean }) => void (d.unavailable || noteChange("mine")),
     USER_CASES_UPDATE: changed("mine"),
   },
 });

@@ -22,7 +22,8 @@ import { attempt } from "../../ui/toast.tsx";
 import { createLoadReporter } from "../../ui/loading/failures.ts";
 import styles from "../settings/Settings.module.css";
 import own from "./AuditLog.module.css";
-import { createEntrySignal } from "../../ui/history/entries.ts";
+import { createEntrySignal, UNVISITED } from "../../ui/history/entries.ts";
+import { navigate } from "../../ui/router.ts";
 
 const WEBHOOK_CHANGED = 51;
 
@@ -74,6 +75,10 @@ export default function AuditLog(props: { guildId: Id }): JSX.Element {
       { defer: true },
     ),
   );
+  const openRevert = () => {
+    const view = { "undo.view": "moderator", "undo.person": who(), "undo.period": "86400" };
+    navigate(`/settings/guild/${props.guildId}/undo`, { view: { ...UNVISITED, ...view } });
+  };
   const called = (id: Id) => nameIn(props.guildId, id);
   const people = (): [string, string][] => {
     const known = guilds[props.guildId]?.large ? [] : Object.keys(members[props.guildId] ?? {});
@@ -87,6 +92,11 @@ export default function AuditLog(props: { guildId: Id }): JSX.Element {
         <SelectField label={text.who} options={people()} value={who()} onChange={(event) => setWho(event.currentTarget.value)} />
         <SelectField label={text.what} options={[["", text.everything], ...ACTIONS]} value={what()} onChange={(event) => setWhat(event.currentTarget.value)} />
       </div>
+      <Show when={who()}>
+        <div>
+          <Button onClick={openRevert}>{text.revert({ name: called(who()) })}</Button>
+        </div>
+      </Show>
       <Show when={fault()}>
         <p class="bad" role="alert">
           {fault()}

@@ -1,16 +1,21 @@
-// A person's own bans with their appeals, and reports with their outcomes.
-import { createEffect, For, type JSX, Show } from "solid-js";
+// A person's own bans with their appeals, moderators' other actions against them, and reports with their outcomes.
+import { createEffect, For, Index, type JSX, Show } from "solid-js";
 import { createResource } from "../../ui/loading/resource.ts";
-import { appeal, myCases, readOutcomes } from "../../actions/moderation/cases.ts";
-import { isNews, keyOf, type MyBan, type MyReport } from "../../core/moderation/cases.ts";
+import { appeal, myCases, readNotices, readOutcomes } from "../../actions/moderation/cases.ts";
+import { isNews, keyOf, type MyBan, type MyCases, type MyNotice, type MyReport } from "../../core/moderation/cases.ts";
+import { parseInvite } from "../../core/moderation/invites.ts";
 import { cases } from "../../i18n/cases.ts";
 import { safety } from "../../i18n/safety.ts";
+import { Markdown } from "../../parts/messages/markup/Markdown.tsx";
+import { describeNotice, explainNotice } from "../../parts/moderation/notices/words.ts";
 import own from "../../parts/moderation/reports/cases.module.css";
 import { draftOf } from "../../parts/shell/drafts.ts";
 import { versionOf } from "../../store/moderation/cases.ts";
+import { ownOrigins } from "../../store/shell/origins.ts";
 import { Button } from "../../ui/Button.tsx";
 import { TextArea } from "../../ui/Field.tsx";
 import { loaded } from "../../ui/loaded.ts";
+import { navigate } from "../../ui/router.ts";
 import { sending } from "../../ui/sending.ts";
 import { say } from "../../ui/toast.tsx";
 import { State, timeOf } from "./Queue.tsx";
@@ -24,7 +29,11 @@ export default function Cases(): JSX.Element {
   const mine = () => loaded(found);
   createEffect(() => {
     if (mine()?.reports.some(isNews) || mine()?.bans.some((one) => isNews(one.appeal))) readOutcomes().catch(() => {});
+    const unread = mine()?.notices.find((one) => !one.seen);
+    if (unread) readNotices(unread.id).catch(() => {});
   });
+  // A ban has a card of its own, with the appeal.
+  const notices = () => mine()?.notices.filter((one) => one.kind !== "ban") ?? [];
   return (
     <div class={styles.section}>
       <h1>{text.title}</h1>
@@ -34,13 +43,18 @@ export default function Cases(): JSX.Element {
           <For each={mine()?.bans}>{(one) => <Ban one={one} />}</For>
         </ul>
       </Show>
+      <Show when={notices().length}>
+        <ul class={own.cards}>
+          <Index each={notices()}>{(one) => <Noticed one={one()} cases={mine() as MyCases} />}</Index>
+        </ul>
+      </Show>
       <Show when={mine()?.reports.length}>
         <ul class={own.cards}>
           <For each={mine()?.reports}>{(one) => <Reported one={one} />}</For>
         </ul>
       </Show>
-      <Show when={mine() && !mine()?.bans.length && !mine()?.reports.length}>
-        <p class="soft">{text.none}</p>
+      <Show when={mine() && !mine()?.bans.length && !notices().length && !mine()?.reports.length}>
+        <p class="soft">{text.empty}</p>
       </Show>
     </div>
   );
@@ -51,9 +65,23 @@ function Answer(props: { text: string | undefined }): JSX.Element {
     <Show when={props.text}>
       <div>
         <p class="soft small">{text.answer}</p>
-        <p class={own.quoted}>{props.text}</p>
+        <Markdown class={own.quoted} text={props.text ?? ""} />
       </div>
     </Show>
+  );
+}
+
+function Noticed(props: { one: MyNotice; cases: MyCases }): JSX.Element {
+  return (
+    <li class={own.card}>
+      <div class={own.head}>
+        <div>
+          <h2>{describeNotice(props.one)}</h2>
+          <p class="soft small">{timeOf(props.one.created_at)}</p>
+        </div>
+      </div>
+      <Show when={explainNotice(props.one, props.cases)}>{(reason) => <p class={own.quoted}>{reason()}</p>}</Show>
+    </li>
   );
 }
 
@@ -65,6 +93,11 @@ function Ban(props: { one: MyBan }): JSX.Element {
     plea.clear();
     say(text.sent);
   });
+  const invite = () => {
+    const found = one.lifted ? parseInvite(one.appeal?.answer ?? "", ownOrigins()) : undefined;
+    // One word, such as "Welcome", would pass for a bare code.
+    return found?.kind === "local" && found.code !== one.appeal?.answer ? found.code : undefined;
+  };
   const next = () => (one.lifted ? text.lifted : one.can_appeal ? "" : one.appeal?.state === "open" ? text.waiting : text.denied);
   return (
     <li class={own.card}>
@@ -86,7 +119,7 @@ function Ban(props: { one: MyBan }): JSX.Element {
         )}
       </Show>
       <Answer text={one.appeal?.answer} />
-      <Show when={one.can_appeal} fallback={<p>{next()}</p>}>
+      <Show when={one.can_appeal} fallback={<Show when={invite()} fallback={<p>{next()}</p>}>{(code) => <Invited code={code()} />}</Show>}>
         <form
           class={own.decision}
           onSubmit={(event) => {
@@ -103,6 +136,16 @@ function Ban(props: { one: MyBan }): JSX.Element {
         </form>
       </Show>
     </li>
+  );
+}
+
+function Invited(props: { code: string }): JSX.Element {
+  return (
+    <div>
+      <Button kind="primary" onClick={() => navigate(`/invite/${props.code}`)}>
+        {text.rejoin}
+      </Button>
+    </div>
   );
 }
 

@@ -62,7 +62,7 @@ export function Prune(props: { guildId: Id; onClose: () => void; onDone: () => v
       <div class={styles.filters}>
         <Presets label={text.days} value={String(days())} options={DAYS} onChange={(value) => setDays(Number(value))} />
         <div class={styles.search}>
-          <TextField label={dialogs.moderate.reason} maxlength="512" value={reason()} onInput={(event) => setReason(event.currentTarget.value)} />
+          <TextField label={dialogs.moderate.reason} hint={dialogs.moderate.privateReasonHint} maxlength="512" value={reason()} onInput={(event) => setReason(event.currentTarget.value)} />
         </div>
       </div>
       <Show when={roles().length}>

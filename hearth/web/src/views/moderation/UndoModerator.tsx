@@ -12,6 +12,7 @@ import { nameIn } from "../../store/guilds/guilds.ts";
 import { today } from "../../store/time/clock.ts";
 import { Button } from "../../ui/Button.tsx";
 import { SelectField, Switch } from "../../ui/Field.tsx";
+import { createEntrySignal } from "../../ui/history/entries.ts";
 import { attempt } from "../../ui/toast.tsx";
 import { ManualChanges } from "./ManualChanges.tsx";
 import styles from "./Undo.module.css";
@@ -25,8 +26,8 @@ const ROWS = 100;
 
 /** `only` is the one person whose actions may be seen. */
 export function UndoModerator(props: { guildId: Id; only?: Id }): JSX.Element {
-  const [period, setPeriod] = createSignal("3600");
-  const [chosen, setChosen] = createSignal("");
+  const [period, setPeriod] = createEntrySignal("undo.period", "3600");
+  const [chosen, setChosen] = createEntrySignal("undo.person", "");
   const who = () => props.only ?? chosen();
   const load = (query: ActionsQuery) => allActions(props.guildId, query);
   const seconds = () => Number(period()) || undefined;

@@ -1,5 +1,5 @@
 // The parts on every screen after login: shortcuts, the quick switcher, incoming calls and the call bar.
-import { createEffect, type JSX, onCleanup, Show, Suspense } from "solid-js";
+import { createEffect, createSignal, type JSX, onCleanup, Show, Suspense } from "solid-js";
 import { lazy } from "../../ui/loading/lazy.ts";
 import { closeDialog, dialog } from "../../parts/shell/dialogs.ts";
 import { inMainWindow } from "../../parts/shell/keyboard/navigation.ts";
@@ -10,6 +10,8 @@ import { own, ringing } from "../../store/voice/voice.ts";
 import { KeyBuffer } from "../../ui/loading/KeyBuffer.ts";
 import { serverConfig } from "../../store/shell/serverConfig.ts";
 import { whenSettled, whenWanted } from "../../store/shell/settled.ts";
+import { isAtHome } from "../../parts/shell/pages.ts";
+import { path } from "../../ui/router.ts";
 import { say } from "../../ui/toast.tsx";
 import { withdrawUndoOffer } from "../../ui/undoOffer.tsx";
 import { createBackgroundResource } from "../../ui/loading/resource.ts";
@@ -26,6 +28,9 @@ const Keys = lazy(() => import("../../parts/shell/keyboard/Keys.tsx"));
 const MiniPlayer = lazy(() => import("../../parts/messages/playback/MiniPlayer.tsx"));
 const SsoReminder = lazy(() => import("../../parts/users/SsoReminder.tsx"));
 const CallLayer = lazy(() => import("../../parts/voice/CallLayer.tsx"));
+const NoticeToast = lazy(async () => ({
+  default: (await import("../../parts/moderation/notices/NoticeBanner.tsx")).NoticeToast,
+}));
 const PocketMode = lazy(() => import("../../parts/voice/PocketMode.tsx"));
 
 export function GlobalLayer(): JSX.Element {
@@ -43,6 +48,10 @@ export function GlobalLayer(): JSX.Element {
   onCleanup(stopPlayback);
   onCleanup(withdrawUndoOffer);
   const hasCallBar = () => own.phase !== "none" && !inMainWindow();
+  const [isSettled, setSettled] = createSignal(false);
+  whenSettled(async () => setSettled(true));
+  // Reports and bans shows the notices itself.
+  const lacksBanners = () => (inMainWindow() ? isAtHome() : path() !== "/settings/cases");
   // With `:has()` on the root, every inserted element would restyle the whole page.
   const root = document.getElementById("root");
   createEffect(() => root?.toggleAttribute("data-call-bar", hasCallBar()));
@@ -57,6 +66,11 @@ export function GlobalLayer(): JSX.Element {
       <Show when={own.phase !== "none"}>
         <Suspense>
           <CallLayer />
+        </Suspense>
+      </Show>
+      <Show when={isSettled() && lacksBanners()}>
+        <Suspense>
+          <NoticeToast />
         </Suspense>
       </Show>
       <Show when={isInPocket()}>

@@ -11,10 +11,13 @@ test("each permission in the editor has a name and a sentence", () => {
   }
 });
 
+test.each(names(ALL))("%s has a label", (permission) => {
+  expect(wordsOf(permission)).toMatch(/^[A-Z][a-z]/);
+});
+
 test("each permission with an effect is in the editor", () => {
   const shown = new Set(GROUPS.flatMap(([, list]) => list));
-  expect(names(ALL).filter((name) => !shown.has(name))).toEqual(names(ALL).filter((name) => wordsOf(name).startsWith("“")));
-  expect(names(ALL).filter((name) => wordsOf(name).startsWith("“"))).toEqual([
+  expect(names(ALL).filter((name) => !shown.has(name))).toEqual([
     "SEND_TTS_MESSAGES",
     "VIEW_GUILD_INSIGHTS",
     "USE_EMBEDDED_ACTIVITIES",

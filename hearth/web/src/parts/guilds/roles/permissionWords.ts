@@ -26,9 +26,11 @@ export const GROUPS: [group: string, permissions: Permission[]][] = [
 
 type Known = keyof typeof text.names;
 
-/** Return the name of a permission. Permissions without an effect in Hearth have their technical name. */
+const LABELS: Record<Permission, string> = { ...text.names, ...text.inertNames };
+
+/** Return the name of a permission. */
 export function wordsOf(permission: Permission): string {
-  return text.names[permission as Known] ?? text.unnamed({ name: permission.toLowerCase().replaceAll("_", " ") });
+  return LABELS[permission];
 }
 
 /** Return the sentence that explains a permission. */

@@ -13,10 +13,12 @@ import { isDeleted, users } from "../../../store/users/users.ts";
 import { unmet } from "../../../store/moderation/verification.ts";
 import { viewing } from "../../../store/moderation/viewAs.ts";
 import { Icon } from "../../../ui/Icon.tsx";
+import { follow } from "../../../ui/router.ts";
 import { KeptText } from "../KeptText.tsx";
 import styles from "./Composer.module.css";
 
 export function Closed(props: { channel: Channel; label: string; text: string; isReadOnlyDm: boolean }): JSX.Element {
+  const isTimedOut = () => Date.parse(memberOf(props.channel.guild_id, myId())?.communication_disabled_until ?? "") > serverNow();
   const why = () => {
     if (isDeleted(users[props.channel.recipient_ids?.[0] ?? ""])) return composer.closed.deleted;
     if (props.isReadOnlyDm) return composer.closed.stranger;
@@ -37,6 +39,11 @@ export function Closed(props: { channel: Channel; label: string; text: string; i
       </Show>
       <p class={styles.closed}>
         <Icon name="lock" size={18} /> {why()}
+        <Show when={isTimedOut()}>
+          <a href="/settings/cases" onClick={follow}>
+            {composer.closed.seeWhy}
+          </a>
+        </Show>
       </p>
     </>
   );

@@ -101,7 +101,7 @@ export function Act(props: { guildId: Id; userIds: Id[]; what: Deed; reason?: st
           onChange={(value) => setSeconds(Number(value))}
         />
       </Show>
-      <TextField label={text.reason} hint={what === "ban" ? text.banReasonHint : text.reasonHint} maxlength="512" value={reason()} onInput={(event) => setReason(event.currentTarget.value)} />
+      <TextField label={text.reason} hint={text.sharedReasonHint} maxlength="512" value={reason()} onInput={(event) => setReason(event.currentTarget.value)} />
     </Dialog>
   );
 }

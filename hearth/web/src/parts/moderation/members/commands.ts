@@ -53,6 +53,7 @@ export async function prepareCommand(
   const guildId = channel.guild_id;
   if (!guildId) throw new Error(editor.errors.unavailable({ command }));
   const { name, count, seconds, reason, ...given } = parseArguments(command, source, repliedAuthor !== undefined);
+  if (given.hasUnclearDuration) throw new Error(text.unclearDuration);
   const namedId = name ? await findByName(guildId, name, reason) : given.userId;
   const userId = namedId ?? repliedAuthor?.id;
   if (count !== undefined) return preparePurge(channel, count, userId);
