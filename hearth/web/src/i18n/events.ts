@@ -7,7 +7,6 @@ export const events = texts("events", {
   none: "No upcoming events.",
   gone: "This event is over, or you can't see it.",
   foreign: "This event is in a community that you haven't joined. Ask for an invite.",
-  all: "All events",
   create: "Create event",
   edit: "Edit event",
   start: "Start now",

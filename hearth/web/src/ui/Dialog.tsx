@@ -1,5 +1,6 @@
 // A dialog over the page. The browser keeps the focus inside, and returns it afterwards.
-import { createEffect, createMemo, createSignal, createUniqueId, type JSX, on, onCleanup, onMount, Show } from "solid-js";
+// On a phone, it is a bottom sheet or a page, and shows one way back.
+import { type ComponentProps, createEffect, createMemo, createSignal, createUniqueId, type JSX, on, onCleanup, onMount, Show } from "solid-js";
 import { render } from "solid-js/web";
 import { common } from "../i18n/common.ts";
 import { unsaved } from "../i18n/unsaved.ts";
@@ -9,11 +10,17 @@ import { isSecondPress } from "./clicks/repeats.ts";
 import { coverPage } from "./cover.ts";
 import { narrow } from "./media.ts";
 import styles from "./Dialog.module.css";
+import { onSwipe, slideOut } from "./swipe.ts";
 import { holdPage, trackTyping } from "./unsaved/typing.ts";
 import { navigation } from "../i18n/navigation.ts";
 
 /** Removes the open question about typed text. */
 const [question, setQuestion] = createSignal<() => void>();
+
+/** An action that only closes the dialog, such as Cancel. A phone shows either this or the header's button. */
+export function DismissButton(props: ComponentProps<typeof Button>): JSX.Element {
+  return <Button {...props} data-dismiss />;
+}
 
 /** Ask before typed text is lost. Escape and Enter both keep it, so no repeated key can answer "Discard". */
 export function askToDiscard(discard: () => void): () => void {
@@ -37,9 +44,9 @@ export function askToDiscard(discard: () => void): () => void {
   });
   const actions = () => (
     <>
-      <Button autofocus onClick={close}>
+      <DismissButton autofocus onClick={close}>
         {unsaved.keep}
-      </Button>
+      </DismissButton>
       <Button kind="bad" onClick={accept}>
         {unsaved.discard}
       </Button>
@@ -58,8 +65,9 @@ export function Dialog(props: {
   actions?: JSX.Element;
   onClose: () => void;
   onSubmit?: () => void;
+  /** Be wider on a desktop, and a page on a phone. */
   wide?: boolean;
-  /** Fill the screen of a phone. */
+  /** Be a page on a phone instead of a sheet. */
   page?: boolean;
   /** Return from a page inside the dialog. While this is set, Back and Escape call it instead of closing. */
   onBack?: () => void;
@@ -71,10 +79,12 @@ export function Dialog(props: {
   const id = createUniqueId();
   let dialog!: HTMLDialogElement;
   let hasText = () => false;
+  const isPage = () => Boolean(props.page || props.wide);
   coverPage(() => narrow() || Boolean(props.wide));
   onMount(() => {
     if (!props.keepsDraft) hasText = trackTyping(dialog);
     dialog.showModal();
+    onSwipe(dialog, (direction) => (direction === "down" && narrow() && !isPage() ? slideOut(dialog, direction, dismiss) : undefined));
     const first = dialog.querySelector<HTMLElement>("[autofocus]") ?? dialog.querySelector<HTMLElement>(":is(input, textarea, select):not([tabindex=\"-1\"])");
     const selected = first?.matches("[type=radio]") && first.closest("fieldset")?.querySelector<HTMLElement>(":checked");
     (selected || first)?.focus();
@@ -110,7 +120,7 @@ export function Dialog(props: {
       ref={dialog}
       class={styles.dialog}
       classList={{ [styles.wide as string]: props.wide ?? false }}
-      data-page={props.page || undefined}
+      data-page={isPage() || undefined}
       aria-labelledby={id}
       onCancel={(event) => {
         // A canceled file chooser sends this event too.
@@ -148,7 +158,7 @@ export function Dialog(props: {
             <IconButton icon="back" class={styles.back} label={navigation.back} onClick={() => props.onBack?.()} />
           </Show>
           <h2 id={id} class="grow">{props.title}</h2>
-          <IconButton icon="close" label={common.close} onClick={() => props.onClose()} />
+          <IconButton icon="close" class={styles.close} label={common.close} onClick={() => props.onClose()} />
         </header>
         <Show when={props.intro}>
           <p class={styles.intro}>{props.intro}</p>
@@ -157,7 +167,7 @@ export function Dialog(props: {
         <Show when={props.actions}>
           <footer class={styles.foot}>
             <Show when={props.cancel}>
-              <Button onClick={() => props.onClose()}>{common.cancel}</Button>
+              <DismissButton onClick={() => props.onClose()}>{common.cancel}</DismissButton>
             </Show>
             {props.actions}
           </footer>

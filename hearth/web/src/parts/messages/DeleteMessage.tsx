@@ -7,7 +7,7 @@ import { dialogs as text } from "../../i18n/dialogs.ts";
 import { channels } from "../../store/guilds/channels.ts";
 import { myId } from "../../store/users/session.ts";
 import { Button } from "../../ui/Button.tsx";
-import { Dialog } from "../../ui/Dialog.tsx";
+import { Dialog, DismissButton } from "../../ui/Dialog.tsx";
 import { attempt } from "../../ui/toast.tsx";
 import { Markdown } from "./markup/Markdown.tsx";
 import { previewSource } from "./markup/plainText.ts";
@@ -25,7 +25,7 @@ export default function DeleteMessage(props: { message: Message; onClose: () => 
       }}
       actions={
         <>
-          <Button onClick={props.onClose}>{text.cancel}</Button>
+          <DismissButton onClick={props.onClose}>{text.cancel}</DismissButton>
           <Button type="submit" kind="bad" autofocus>
             {text.confirm.message.action}
           </Button>

@@ -2,7 +2,7 @@
 import { createSignal, type JSX, Show } from "solid-js";
 import { dialogs as text } from "../../i18n/dialogs.ts";
 import { Button } from "../../ui/Button.tsx";
-import { Dialog } from "../../ui/Dialog.tsx";
+import { Dialog, DismissButton } from "../../ui/Dialog.tsx";
 import { TextField } from "../../ui/Field.tsx";
 import { attempt } from "../../ui/toast.tsx";
 import { dropQuestion, type Question } from "./dialogs.ts";
@@ -23,9 +23,9 @@ export default function Confirm(props: { question: Question }): JSX.Element {
       onSubmit={() => void run()}
       actions={
         <>
-          <Button autofocus={!props.question.typed} onClick={dropQuestion}>
+          <DismissButton autofocus={!props.question.typed} onClick={dropQuestion}>
             {props.question.cancel ?? text.cancel}
-          </Button>
+          </DismissButton>
           <Button type="submit" kind={props.question.harmless ? "primary" : "bad"} busy={busy()} disabled={props.question.typed !== undefined && typed().trim() !== props.question.typed.trim()}>
             {props.question.action}
           </Button>

@@ -5,8 +5,7 @@ import type { Channel, Id } from "../../core/api/types.ts";
 import { threads } from "../../i18n/threads.ts";
 import { canRead, channelName } from "../../store/guilds/channels.ts";
 import { nameIn } from "../../store/guilds/guilds.ts";
-import { Button } from "../../ui/Button.tsx";
-import { Dialog } from "../../ui/Dialog.tsx";
+import { Dialog, DismissButton } from "../../ui/Dialog.tsx";
 import { attempt } from "../../ui/toast.tsx";
 import { MemberField } from "../guilds/MemberField.tsx";
 
@@ -19,7 +18,7 @@ export function ThreadPeople(props: { thread: Channel; onClose: () => void }): J
     if (await attempt(() => addToThread(props.thread.id, userId))) setNote(text.added({ name: nameIn(guildId, userId) }));
   };
   return (
-    <Dialog title={text.title({ name: channelName(props.thread) })} onClose={props.onClose} actions={<Button onClick={props.onClose}>{text.done}</Button>}>
+    <Dialog title={text.title({ name: channelName(props.thread) })} onClose={props.onClose} actions={<DismissButton onClick={props.onClose}>{text.done}</DismissButton>}>
       <MemberField label={text.field} guildId={guildId} eligible={(userId) => canRead(props.thread, userId)} onChoose={(userId) => void add(userId)} />
       <p class="soft small" role="status">
         {note()}

@@ -102,7 +102,6 @@ export function EventForm(props: { guildId: Id; event?: Planned; onSaved: () => 
   return (
     <Dialog
       wide
-      page
       title={event ? events.edit : events.create}
       onClose={props.onClose}
       onSubmit={() => void save()}

@@ -6,7 +6,6 @@ import type { Planned } from "../../../core/community/planned.ts";
 import { timeZone } from "../../../core/time/time.ts";
 import { reasonOf } from "../../../core/api/refusal.ts";
 import type { Id } from "../../../core/api/types.ts";
-import { common } from "../../../i18n/common.ts";
 import { events as text } from "../../../i18n/events.ts";
 import { mayIn } from "../../../store/guilds/channels.ts";
 import { plannedIn } from "../../../store/community/planned.ts";
@@ -19,7 +18,6 @@ import { EventCard } from "./EventCard.tsx";
 import { EventForm } from "./EventForm.tsx";
 import { createLoadReporter } from "../../../ui/loading/failures.ts";
 import styles from "./Events.module.css";
-import { narrow } from "../../../ui/media.ts";
 import { GradualFor } from "../../../ui/Gradual.tsx";
 
 /** While many people answer, the list is loaded again once in this time. */
@@ -63,14 +61,12 @@ export function Events(props: { guildId: Id; eventId?: Id; create?: boolean; onC
         title={text.title}
         intro={text.zone({ zone: timeZone().replaceAll("_", " ") })}
         onClose={props.onClose}
-        onBack={narrow() && open() ? () => setOpenId() : undefined}
+        onBack={open() ? () => setOpenId() : undefined}
         actions={
-          <Show when={!open()} fallback={<Button icon="back" onClick={() => setOpenId()}>{text.all}</Button>}>
-            <Show when={mayCreate()} fallback={<Button onClick={props.onClose}>{common.close}</Button>}>
-              <Button kind="primary" icon="plus" onClick={() => setForm({})}>
-                {text.create}
-              </Button>
-            </Show>
+          <Show when={!open() && mayCreate()}>
+            <Button kind="primary" icon="plus" onClick={() => setForm({})}>
+              {text.create}
+            </Button>
           </Show>
         }
       >

@@ -5,7 +5,7 @@ import { addFieldWords } from "../../../core/api/refusals.ts";
 import type { Answer, Form, FormField } from "../../../core/community/welcome.ts";
 import { newcomers as text } from "../../../i18n/newcomers.ts";
 import { Button } from "../../../ui/Button.tsx";
-import { Dialog } from "../../../ui/Dialog.tsx";
+import { Dialog, DismissButton } from "../../../ui/Dialog.tsx";
 import { TextArea, TextField } from "../../../ui/Field.tsx";
 import { sending } from "../../../ui/sending.ts";
 import { Markdown } from "../../messages/markup/Markdown.tsx";
@@ -26,7 +26,7 @@ export function FormDialog(props: { community: string; guildId?: string; form: F
       onSubmit={() => void send()}
       actions={
         <>
-          <Button onClick={props.onClose}>{text.later}</Button>
+          <DismissButton onClick={props.onClose}>{text.later}</DismissButton>
           <Button type="submit" kind="primary" busy={busy()}>
             {asks() ? text.form.send : text.form.go}
           </Button>

@@ -5,7 +5,7 @@ import type { Option, Prompt } from "../../../core/community/welcome.ts";
 import { newcomers as text } from "../../../i18n/newcomers.ts";
 import { guilds, roles } from "../../../store/guilds/guilds.ts";
 import { Button } from "../../../ui/Button.tsx";
-import { Dialog } from "../../../ui/Dialog.tsx";
+import { Dialog, DismissButton } from "../../../ui/Dialog.tsx";
 import { sending } from "../../../ui/sending.ts";
 import { EmojiText } from "../../messages/markup/Markdown.tsx";
 import { Sign } from "./pieces.tsx";
@@ -33,7 +33,7 @@ export function RolesDialog(props: { guildId: Id; prompts: Prompt[]; chosen: Id[
       onSubmit={() => void send()}
       actions={
         <>
-          <Button onClick={props.onClose}>{text.later}</Button>
+          <DismissButton onClick={props.onClose}>{text.later}</DismissButton>
           <Button type="submit" kind="primary" busy={busy()}>
             {text.roles.save}
           </Button>

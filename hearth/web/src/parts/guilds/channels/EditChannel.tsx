@@ -113,7 +113,6 @@ export function EditChannel(props: { channelId: Id; tab?: Tab; onClose: () => vo
       {(one) => (
         <Dialog
           wide
-          page
           keepsDraft
           title={`${category() || isVoice(one()) ? "" : "#"}${channelName(one())}`}
           onClose={props.onClose}

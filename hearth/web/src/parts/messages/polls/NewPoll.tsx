@@ -46,6 +46,7 @@ export function NewPoll(props: { channelId: Id; onClose: () => void }): JSX.Elem
   };
   return (
     <Dialog
+      page
       title={text.title}
       intro={text.intro}
       cancel

@@ -6,7 +6,7 @@ import { stamp } from "../../../core/time/time.ts";
 import { dialogs } from "../../../i18n/dialogs.ts";
 import { later } from "../../../i18n/later.ts";
 import { Button } from "../../../ui/Button.tsx";
-import { Dialog } from "../../../ui/Dialog.tsx";
+import { Dialog, DismissButton } from "../../../ui/Dialog.tsx";
 import { DateField } from "../../shell/DateField.tsx";
 import styles from "./PickTime.module.css";
 
@@ -46,7 +46,7 @@ export function PickTime(props: {
       onSubmit={submit}
       actions={
         <>
-          <Button onClick={props.onClose}>{dialogs.cancel}</Button>
+          <DismissButton onClick={props.onClose}>{dialogs.cancel}</DismissButton>
           <Button type="submit" kind="primary" busy={busy()} disabled={!own() && !busy()}>
             {props.action}
           </Button>
