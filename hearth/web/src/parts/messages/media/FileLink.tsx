@@ -8,12 +8,15 @@ import { files as text } from "../../../i18n/files.ts";
 import { Icon } from "../../../ui/Icon.tsx";
 import { saveLink } from "../../shell/saveFile.ts";
 import styles from "./Attachments.module.css";
+import { fileIcon } from "./fileIcon.ts";
 
 /** `note` says why the file is not shown, or not in full. */
 export function FileLink(props: { file: Attachment; note?: string }): JSX.Element {
   return (
     <a class={styles.file} {...saveLink(saveUrl(props.file.url), fileName(props.file))}>
-      <Icon name="clip" />
+      <span class={styles.kind}>
+        <Icon name={fileIcon(props.file)} size={22} />
+      </span>
       <span class="unseen">{text.download}</span>
       <span class={styles.name}>
         <bdi class="cut">{fileName(props.file)}</bdi>

@@ -53,8 +53,7 @@ export function TextPreview(props: { file: Attachment; language: string }): JSX.
           <CodeBlock language={props.language} text={expanded() ? text() : excerpt(text())} />
         </div>
       </Show>
-      <div class={styles.footer}>
-        <FileLink file={props.file} note={note()} />
+      <div class={styles.tools}>
         <Show when={decoded()?.isLegacy}>
           <select aria-label={media.encoding} onChange={(event) => setEncoding(event.currentTarget.value)}>
             <For each={Object.keys(LEGACY_ENCODINGS).sort()}>
@@ -68,6 +67,7 @@ export function TextPreview(props: { file: Attachment; language: string }): JSX.
           </Button>
         </Show>
       </div>
+      <FileLink file={props.file} note={note()} />
     </div>
   );
 }
