@@ -59,8 +59,7 @@ const PAIRS: [text: string, on: string[], least: number][] = [
   ["warn", ["side", "main"], 4.5],
   ["bad", PANES, 4.5],
   ["info", ["side", "main"], 4.5],
-  // Focus rings.
-  ["info", PANES, 3],
+  ["focus", [...PANES, "foot", "sunken"], 3],
   ["on-ember", ["ember", "ember-hover"], 4.5],
   ["on-bad", ["bad-fill"], 4.5],
   ["control-line", ["main"], 3],
@@ -88,7 +87,8 @@ test.each([
 
 function findLowContrasts(theme: string, side: 0 | 1, hue?: number): string[] {
   const all = tokens(theme, side, hue);
-  const colour = (name: string) => parse(all[name] as string);
+  const resolve = (value = "") => all[/^var\(--(.+)\)$/.exec(value)?.[1] ?? ""] ?? value;
+  const colour = (name: string) => parse(resolve(all[name]));
   const low: string[] = [];
   const check = (name: string, ground: Colour, on: string, least: number) => {
     const found = contrast(colour(name), ground);

@@ -13,8 +13,8 @@ test("phone styles use (--phone), which includes landscape", () => {
   expect(sheetsWith(/@media[^{]*76[89]px/)).toEqual([]);
 });
 
-test("focus rings do not use the accent color", () => {
-  expect(sheetsWith(/:focus[^{}]*\{[^{}]*2px (solid )?var\(--ember/)).toEqual([]);
+test("focus rings use the token whose contrast is tested", () => {
+  expect(sheetsWith(/:focus[^{}]*\{[^{}]*2px (solid )?var\(--(ember|info)/)).toEqual([]);
 });
 
 test("styles follow ARIA states, but never tell controls apart by their ARIA properties", () => {
