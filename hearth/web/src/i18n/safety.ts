@@ -14,6 +14,7 @@ export const safety = texts("safety", {
     mutual_friends: "Friends of friends",
     mutual_guilds: "Community members",
   },
+  blocked: { title: "Blocked users", text: "To block someone, open their profile and choose Block.", show: "Show blocked users" },
   storage: {
     title: "Who can read your messages",
     text: "Messages aren't end-to-end encrypted. This server's operators can access them, including direct messages.",

@@ -7,6 +7,16 @@ export const switcher = texts("switcher", {
   messages: "Search messages for “{query}”",
   group: "Group",
   voice: "Voice",
+  // Other names that find a row. Commas separate them.
+  aliases: {
+    logOut: "logout, sign out",
+    saved: "saved messages, bookmarks, reminders, later",
+    mentions: "pings",
+    unread: "unread messages",
+    scheduled: "send later",
+    pending: "friend requests",
+    blocked: "blocked users, unblock",
+  },
   community: "Community",
   failed: "Some people and messages may be missing. Try again in a moment.",
   offline: "More people and messages will load when you reconnect.",

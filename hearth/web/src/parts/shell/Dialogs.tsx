@@ -11,6 +11,7 @@ import { Mute } from "../notifications/Mute.tsx";
 import { Rename } from "../guilds/Rename.tsx";
 import { OldMessages } from "../imports/OldMessages.tsx";
 import { EditAttachments } from "../messages/media/EditAttachments.tsx";
+import { Scheduled } from "../messages/scheduled/Scheduled.tsx";
 import { NewThread } from "../threads/NewThread.tsx";
 import { EditThread } from "../threads/EditThread.tsx";
 import { ThreadPeople } from "../threads/ThreadPeople.tsx";
@@ -95,6 +96,9 @@ export default function Dialogs(): JSX.Element {
         <Match when={of("group")}>{(asked) => <EditGroup channelId={asked().channelId} onClose={closeDialog} />}</Match>
         <Match when={of("people")}>{(asked) => <AddPeople channelId={asked().channelId} onClose={closeDialog} />}</Match>
         <Match when={of("friend")}>{(asked) => <FriendName userId={asked().userId} onClose={closeDialog} />}</Match>
+        <Match when={of("scheduled")}>
+          <Scheduled onClose={closeDialog} />
+        </Match>
         <Match when={of("status")}>
           <SetStatus onClose={closeDialog} />
         </Match>

@@ -42,6 +42,7 @@ export type Asked =
   | { kind: "report"; guildId?: Id; userId: Id; message?: Message }
   | { kind: "deleteGuild"; guildId: Id }
   | { kind: "keys" }
+  | { kind: "scheduled" }
   | { kind: "welcome"; guildId: Id; step: "rules" | "roles" | "guide"; first?: boolean }
   | { kind: "requests"; guildId?: Id }
   | { kind: "share"; shared: Shared }

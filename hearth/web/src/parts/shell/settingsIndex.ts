@@ -8,7 +8,7 @@ export interface Label {
   kind: "label" | "keyword" | "hint";
   /** The label of the control that has this option or hint. */
   of?: string;
-  /** The text as `searchable` returns it, followed by the English one, which the manual uses. */
+  /** The text as `searchable` returns it, followed by the English one, which the manual uses, and by their compounds. */
   words: string;
 }
 
@@ -37,7 +37,14 @@ export const searchable = (text: string): string =>
     .replace(/[^\p{L}\p{M}\p{N}]+/gu, " ")
     .trim()}`;
 
-const listOf = (text: string) => text.split(/[,、]\s*/);
+/** Add each pair of words as one, so that "timezone" finds "Time zone" and "logout" finds "Log out". */
+function withCompounds(text: string): string {
+  const words = searchable(text).split(" ").filter(Boolean);
+  const compounds = words.slice(1).map((word, at) => `${words[at]}${word}`);
+  return searchable([...words, ...compounds].join(" "));
+}
+
+export const splitList = (text: string): string[] => text.split(/[,、]\s*/);
 
 export async function loadSettingsIndex(): Promise<SettingsIndex> {
   const { pages } = await import("virtual:settings");
@@ -45,20 +52,24 @@ export async function loadSettingsIndex(): Promise<SettingsIndex> {
   for (const [page, entries] of Object.entries(pages)) {
     index[page] = entries.map(({ text: [key, english], of, isHint }) => {
       const text = translate(key, english);
-      return { text, kind: isHint ? "hint" : "label", of: of && translate(...of), words: searchable(`${text} ${english}`) };
+      const words = [text, english].map(isHint ? searchable : withCompounds).join("");
+      return { text, kind: isHint ? "hint" : "label", of: of && translate(...of), words };
     });
   }
   const { ignored: _, ...areas } = keywords;
   for (const [area, lists] of Object.entries(areas)) {
     for (const [tab, list] of Object.entries(lists)) {
-      index[`${area}/${tab}`]?.push(...listOf(list).map((text): Label => ({ text, kind: "keyword", words: searchable(text) })));
+      index[`${area}/${tab}`]?.push(
+        ...splitList(list).map((text): Label => ({ text, kind: "keyword", words: withCompounds(text) })),
+      );
     }
   }
   return index;
 }
 
 function matchLabel(label: Label, words: string[], phrase: string): LabelMatch | undefined {
-  const isClear = (word: string) => label.words.includes(DISTINCT_WORD.test(word) ? word : ` ${word}`);
+  const isPlural = (word: string) => word.length > MIN_PART_LENGTH && `${label.words} `.includes(` ${word.replace(/s$/, "")} `);
+  const isClear = (word: string) => label.words.includes(DISTINCT_WORD.test(word) ? word : ` ${word}`) || isPlural(word);
   // "slow mode" finds "Slowmode".
   if (words.length > 1 && isClear(words.join(""))) return matchLabel(label, [words.join("")], ` ${words.join("")}`);
   const found = words.filter((word) => isClear(word) || (word.length >= MIN_PART_LENGTH && label.words.includes(word)));
@@ -74,12 +85,17 @@ function matchLabel(label: Label, words: string[], phrase: string): LabelMatch |
 export function findLabel(labels: Label[], query: string): LabelMatch | undefined {
   const phrase = searchable(query);
   const words = phrase.split(" ").filter(Boolean);
-  const ignored = listOf(fold(keywords.ignored));
+  const ignored = splitList(fold(keywords.ignored));
   const needs = (word: string) => !ignored.includes(word);
+  // An ignored word, such as "disable", can be a task of its own.
+  const isKeyword = (label: Label) => label.kind === "keyword" && searchable(label.text) === phrase;
+  // Single keywords combine with any label: "users" and "Disable" answer "disable user".
+  const topics = labels.filter(({ kind, text }) => kind === "keyword" && !text.includes(" "));
+  const isTopic = (word: string) => topics.some((topic) => [` ${word}`, ` ${word}s`].includes(topic.words));
   const [best] = labels
     .flatMap((label) => matchLabel(label, words, phrase) ?? [])
-    .filter(({ rest }) => words.some((word) => needs(word) && !rest.includes(word)))
-    .map((match) => ({ ...match, rest: match.rest.filter(needs) }))
+    .filter(({ label, rest }) => words.some((word) => needs(word) && !rest.includes(word)) || isKeyword(label))
+    .map((match) => ({ ...match, rest: match.rest.filter((word) => needs(word) && !isTopic(word)) }))
     .toSorted((a, b) => a.rest.length - b.rest.length || a.rank - b.rank);
   return best;
 }

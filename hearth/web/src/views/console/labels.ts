@@ -7,7 +7,8 @@ export const consoleLabels = {
   },
   people: {
     consoleFrame: "names.people",
-    consolePeople: "invite.title create.title search show(filters) username(create.hint)",
+    consolePeople: `invite.title create.title search show(filters) username(create.hint) reset.open secure.action
+      sessions.endAll appoint.action dismiss.action disable.action enable.action delete.action ways.factor ways.passkeys`,
     common: "copy",
   },
   bots: { consoleFrame: "names.bots", consolePeople: "bots.create bots.search name bots.owner" },
@@ -21,7 +22,7 @@ export const consoleLabels = {
   },
   communities: {
     consoleFrame: "names.communities",
-    consoleCommunities: "create.title search name owner",
+    consoleCommunities: "create.title search name owner export.action transfer.action erase.action delete.action",
     formerGuilds: "deleted.action erase.action console.title console.owner",
   },
   imports: {
@@ -41,7 +42,7 @@ export const consoleLabels = {
       applications.per_person.label interactions.answer_seconds.label media gifs.provider.label gifs.client_key.label
       gifs.api_key.label gifs.rating.label previews`,
   },
-  retention: { consoleFrame: "names.retention", retention: "fields forever keepPins exempt includeDms save remove review" },
+  retention: { consoleFrame: "names.retention", retention: "fields forever keepPins includeDms save remove review" },
   mail: {
     consoleFrame: "names.mail",
     "consoleSettings.mail": "server test to send push",

@@ -115,7 +115,7 @@ export const guildLabels = {
     outside: "widget widget.channel(widget.noInvite) preview widget.style(widget.styles)",
     common: "copy",
   },
-  retention: { settings: "communityTabs.retention", retention: "fields forever keepPins exempt includeDms save remove review" },
+  retention: { settings: "communityTabs.retention", retention: "fields forever keepPins save remove review" },
   export: { guildExport: "title running again create" },
   transfer: { community: "transfer.title transfer.member" },
 };

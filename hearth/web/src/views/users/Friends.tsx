@@ -23,11 +23,11 @@ import { showProfile } from "../../parts/users/profile.ts";
 import styles from "./Friends.module.css";
 import { ActiveNow } from "./ActiveNow.tsx";
 import { createEntrySignal } from "../../ui/history/entries.ts";
-
-type Tab = "online" | "all" | "waiting" | "blocked";
+import { type FriendsTab as Tab, friendsTabRequest } from "../../parts/shell/tabbedPages.ts";
 
 export default function Friends(): JSX.Element {
   const [tab, setTab] = createEntrySignal<Tab>("friends.tab", "all");
+  friendsTabRequest.receive(setTab);
   const [name, setName] = createSignal("");
   const [error, setError] = createSignal("");
   let page!: HTMLDivElement;

@@ -6,6 +6,8 @@ import { safety as text } from "../../i18n/safety.ts";
 import { settings as settingsText } from "../../i18n/settings.ts";
 import { guildList } from "../../store/guilds/guilds.ts";
 import { type FriendSources, settings, type SharedSettings } from "../../store/users/settings.ts";
+import { openFriends } from "../../parts/shell/tabbedPages.ts";
+import { Button } from "../../ui/Button.tsx";
 import { Switch } from "../../ui/Field.tsx";
 import { attempt } from "../../ui/toast.tsx";
 import styles from "../settings/Settings.module.css";
@@ -69,6 +71,11 @@ export default function Privacy(): JSX.Element {
           />
         )}
       </For>
+      <h2>{text.blocked.title}</h2>
+      <p class="soft">{text.blocked.text}</p>
+      <div>
+        <Button onClick={() => openFriends("blocked")}>{text.blocked.show}</Button>
+      </div>
       <Show when={directProvider()?.name ?? settings.gif_consent}>
         {(provider) => (
           <>

@@ -27,7 +27,7 @@ export const channelLabels = {
     copies: "following.stop",
     common: "copy",
   },
-  retention: { retention: "fields forever keepPins exempt includeDms save remove review" },
+  retention: { retention: "fields.message_days fields.file_days forever keepPins exempt save remove review" },
   archive: { archive: "publish invite apps link copy", dialogs: "save" },
   followers: { copies: "followers.remove" },
   voice: {

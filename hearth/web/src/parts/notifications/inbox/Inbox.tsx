@@ -15,8 +15,7 @@ import { markAsRead } from "../reading.ts";
 import { Mentions } from "./Mentions.tsx";
 import { Unread } from "./Unread.tsx";
 import { Saved } from "./Saved.tsx";
-
-type Tab = "mentions" | "unread" | "saved";
+import { type InboxTab as Tab, inboxTabRequest } from "../../shell/tabbedPages.ts";
 
 const text = later.inbox;
 /** The tab of the last visit. */
@@ -35,6 +34,7 @@ export default function Inbox(): JSX.Element {
     last = next;
     setTab(next);
   };
+  inboxTabRequest.receive(show);
   let tabs!: HTMLDivElement;
   // The header's button keeps the focus, so that it can close the inbox again.
   if (!document.activeElement?.closest("button")) onMount(() => tabs.querySelector<HTMLElement>(":checked")?.focus({ preventScroll: true }));

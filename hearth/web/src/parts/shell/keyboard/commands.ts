@@ -1,11 +1,19 @@
 // The pages and actions that the search box offers. They come from the shortcuts, menus and settings that declare them.
 import type { Guild, Id } from "../../../core/api/types.ts";
 import type { GlobalCommand } from "../../../core/shell/keys.ts";
+import { catchUp } from "../../../i18n/catchUp.ts";
 import { consoleFrame } from "../../../i18n/console.ts";
+import { dialogs } from "../../../i18n/dialogs.ts";
+import { friends } from "../../../i18n/friends.ts";
+import { guildMenu } from "../../../i18n/guildMenu.ts";
 import { keys } from "../../../i18n/keys.ts";
 import { later } from "../../../i18n/later.ts";
+import { scheduled } from "../../../i18n/scheduled.ts";
 import { settings } from "../../../i18n/settings.ts";
 import { shell } from "../../../i18n/shell.ts";
+import { switcher } from "../../../i18n/switcher.ts";
+import { plannedIn } from "../../../store/community/planned.ts";
+import { setCatchingUp } from "../../../store/notifications/catchUp.ts";
 import { place } from "../../../store/shell/place.ts";
 import { channels, mayIn, signedName } from "../../../store/guilds/channels.ts";
 import { guildList, guilds } from "../../../store/guilds/guilds.ts";
@@ -22,9 +30,11 @@ import { askToLogOut } from "../../users/askToLogOut.ts";
 import { accountItems, customStatusItem, statusItems } from "../../users/SelfBar.tsx";
 import { openDialog } from "../dialogs.ts";
 import { headerCommands } from "../headerCommands.ts";
+import { splitList } from "../settingsIndex.ts";
 import { settingsSections } from "../settingsPages.ts";
+import { openFriends, openInbox } from "../tabbedPages.ts";
 import { keysFor } from "./keyWords.ts";
-import { inMainWindow, openPath } from "./navigation.ts";
+import { inMainWindow, lastPath, openPath } from "./navigation.ts";
 import { isAvailable, runShortcut } from "./shortcuts.ts";
 
 export interface Command {
@@ -101,7 +111,15 @@ function lazyInviteItems(guildId: Id): MenuItem[] {
 
 function communityCommands(guild: Guild): Command[] {
   const invites = guild.id === place().guild ? inviteItems(guild.id) : lazyInviteItems(guild.id);
-  return [...invites, ...personalItems(guild), ...managingItems(guild.id)].map((item) => ofMenuItem(item, guild.name));
+  const events: MenuItem = {
+    text: guildMenu.events,
+    icon: "calendar",
+    run: () => openDialog({ kind: "events", guildId: guild.id }),
+  };
+  const planned = plannedIn(guild.id).length ? [events] : [];
+  return [...invites, ...planned, ...personalItems(guild), ...managingItems(guild.id)].map((item) =>
+    ofMenuItem(item, guild.name),
+  );
 }
 
 function generalItems(): MenuItem[] {
@@ -111,13 +129,42 @@ function generalItems(): MenuItem[] {
     { text: shell.direct.add, icon: "plus", run: () => openDialog({ kind: "dm" }) },
     { text: shell.rail.add, icon: "plus", run: () => openDialog({ kind: "add" }) },
     ...accountItems().filter(({ text, hidden }) => !hidden && text !== shell.settings),
-    { text: settings.logOut, icon: "logout", run: askToLogOut },
   ];
+}
+
+function catchUpNow(): void {
+  if (!inMainWindow()) openPath(lastPath());
+  setCatchingUp(true);
+}
+
+/** Return the lists that are a tab or a dialog of another page. */
+function listPages(): Command[] {
+  const { inbox } = later;
+  const { aliases } = switcher;
+  const page = (item: MenuItem, words: string, note = "") => ({ ...ofMenuItem(item, note), aliases: splitList(words) });
+  const pages = [
+    page({ text: inbox.saved, icon: "bookmark", run: () => openInbox("saved") }, aliases.saved, inbox.title),
+    page({ text: inbox.mentions, icon: "at", run: () => openInbox("mentions") }, aliases.mentions, inbox.title),
+    page({ text: inbox.unread, icon: "chat", run: () => openInbox("unread") }, aliases.unread, inbox.title),
+    page({ text: scheduled.title, icon: "clock", run: () => openDialog({ kind: "scheduled" }) }, aliases.scheduled),
+    page({ text: friends.add, icon: "userAdd", run: () => openFriends("all") }, "", shell.friends),
+    page({ text: friends.waiting, icon: "userCheck", run: () => openFriends("waiting") }, aliases.pending, shell.friends),
+    page({ text: friends.blocked, icon: "ban", run: () => openFriends("blocked") }, aliases.blocked, shell.friends),
+    page({ text: dialogs.add.requests, icon: "clock", run: () => openDialog({ kind: "requests" }) }, ""),
+  ];
+  if (channelsWithNews().length) pages.push(page({ text: catchUp.title, icon: "bolt", run: catchUpNow }, ""));
+  return pages;
 }
 
 function markAllCommand(): Command {
   const item: MenuItem = { text: later.inbox.readAll, icon: "checkAll", run: () => markAsRead(channelsWithNews()) };
   return { ...ofMenuItem(item), isImmediate: true };
+}
+
+/** "log" and a hasty Enter must not end the session. */
+function logOutCommand(): Command {
+  const item: MenuItem = { text: settings.logOut, icon: "logout", run: askToLogOut };
+  return { ...ofMenuItem(item), aliases: splitList(switcher.aliases.logOut), isImmediate: true };
 }
 
 function statusCommands(): Command[] {
@@ -169,6 +216,8 @@ export function listCommands(): Command[] {
   return [
     ...shortcutCommands(),
     ...generalItems().map((item) => ofMenuItem(item)),
+    ...listPages(),
+    logOutCommand(),
     markAllCommand(),
     ...statusCommands(),
     ...conversationCommands(),

@@ -10,6 +10,10 @@ import { myId } from "../../../store/users/session.ts";
 import { SelectField } from "../../../ui/Field.tsx";
 import { loaded } from "../../../ui/loaded.ts";
 import { hash, navigate, path } from "../../../ui/router.ts";
+import { shell } from "../../../i18n/shell.ts";
+import { openDialog } from "../../../parts/shell/dialogs.ts";
+import { customStatusItem } from "../../../parts/users/SelfBar.tsx";
+import { Button } from "../../../ui/Button.tsx";
 import page from "../../settings/Settings.module.css";
 import { guildProfileDraft, mainProfileDraft } from "./profileDraft.ts";
 import { ProfileForm } from "./ProfileForm.tsx";
@@ -35,6 +39,14 @@ export default function ProfileEditor(): JSX.Element {
       <Show when={guildId()} keyed fallback={<ProfileForm draft={mainProfileDraft()} />}>
         {(id) => <GuildProfileForm guildId={id} />}
       </Show>
+      <section class={page.part}>
+        <h2>{shell.status.own}</h2>
+        <div>
+          <Button icon="smile" onClick={() => openDialog({ kind: "status" })}>
+            {customStatusItem().text}
+          </Button>
+        </div>
+      </section>
     </div>
   );
 }
