@@ -3,6 +3,7 @@ import { type JSX, Match, Show, Suspense, Switch } from "solid-js";
 import { home } from "../../i18n/home.ts";
 import { shell } from "../../i18n/shell.ts";
 import { ChannelTree } from "../../parts/guilds/channels/ChannelTree.tsx";
+import { GuildBanner } from "../../parts/guilds/GuildBanner.tsx";
 import { GuildHead } from "../../parts/guilds/GuildHead.tsx";
 import { Rail } from "../../parts/guilds/Rail.tsx";
 import { HomeList } from "../../parts/home/HomeList.tsx";
@@ -69,6 +70,9 @@ export function Sidebar(props: { isReady: boolean; isInert: boolean }): JSX.Elem
           <Match when={tab() === "communities" && guild()}>
             {(one) => (
               <>
+                <Show when={narrow()}>
+                  <GuildBanner guildId={one().id} />
+                </Show>
                 <GuildHead guild={one()} />
                 <List>
                   <ChannelTree guildId={one().id} />

@@ -91,6 +91,9 @@ export default function Commands(props: Props): JSX.Element {
   const list = navigation(rows, () => (isBuiltin(rows()[0]) && (typed().length < 2 || waiting()) ? -1 : 0));
   backClosesSuggestions(() => rows().length || waiting(), () => setDismissed(true));
   const ownerOf = (row: Row) => (isBuiltin(row) ? editor.builtIn : botName(row.botId));
+  const hasBotRows = () => rows().some((row) => !isBuiltin(row));
+  /** Only search results mix their owners. The whole list has a heading for each. */
+  const marksOwners = () => hasBotRows() && Boolean(typed());
   const botOf = (row: Row) => (isBuiltin(row) ? undefined : row.botId);
   const follow = (event: FocusEvent) => event.target === props.area() && setFocused(event.type === "focusin");
   for (const name of ["focusin", "focusout"] as const) {
@@ -192,12 +195,12 @@ export default function Commands(props: Props): JSX.Element {
           of={list}
           tabindex={0}
           status={waiting() ? words.loading : undefined}
-          heading={(entry, before) => !typed() && (!before || botOf(entry) !== botOf(before)) && ownerOf(entry)}
+          heading={(entry, before) => hasBotRows() && !typed() && (!before || botOf(entry) !== botOf(before)) && ownerOf(entry)}
           onChoose={choose}
         >
           {(entry) => (
             <>
-              <Show when={botOf(entry)} fallback={<Flame size={28} />}>
+              <Show when={botOf(entry)} fallback={marksOwners() && <Flame size={28} />}>
                 {(botId) => <Face id={botId()} guildId={guildId} size={28} />}
               </Show>
               <span class="grow" data-lines>
@@ -206,7 +209,7 @@ export default function Commands(props: Props): JSX.Element {
                 </bdi>
                 <bdi class="soft small cut">{isBuiltin(entry) ? editor.commands[entry] : entry.description}</bdi>
               </span>
-              <bdi class="soft small cut" data-owner>
+              <bdi class={marksOwners() ? "soft small cut" : "unseen"} data-owner>
                 {ownerOf(entry)}
               </bdi>
             </>

@@ -2,7 +2,6 @@
 import { createMemo, createSignal, For, type JSX, Show, Suspense } from "solid-js";
 import { lazy } from "../../../ui/loading/lazy.ts";
 import { join } from "../../../actions/voice/voice.ts";
-import { guildBannerUrl } from "../../../core/api/cdn.ts";
 import { isAside, isForum, isThread } from "../../../core/threads/threads.ts";
 import { type Channel, ChannelType, type Id } from "../../../core/api/types.ts";
 import { favorites } from "../../../i18n/favorites.ts";
@@ -24,6 +23,8 @@ import { Icon, type IconName } from "../../../ui/Icon.tsx";
 import { atPointer, Menu, type MenuItem, type Spot } from "../../../ui/Menu.tsx";
 import { longPress } from "../../../ui/press.ts";
 import { follow } from "../../../ui/router.ts";
+import { narrow } from "../../../ui/media.ts";
+import { GuildBanner } from "../GuildBanner.tsx";
 import styles from "./ChannelTree.module.css";
 import { CategoryHead } from "./CategoryHead.tsx";
 import { canStep, dragged, dragging, moveKeys, moveStep, over, told } from "./channelMoves.ts";
@@ -91,8 +92,8 @@ export function ChannelTree(props: { guildId: string }): JSX.Element {
   return (
     <nav ref={nav} class={styles.tree} aria-label={text.label}>
       <UnreadPill list={() => nav} side="above" />
-      <Show when={guildBannerUrl({ id: props.guildId, banner: guilds[props.guildId]?.banner })}>
-        {(url) => <img class={styles.banner} src={url()} alt="" />}
+      <Show when={!narrow()}>
+        <GuildBanner guildId={props.guildId} />
       </Show>
       <Show when={plannedIn(props.guildId).length}>
         <Suspense>
