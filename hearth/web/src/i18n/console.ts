@@ -4,7 +4,6 @@ import { texts } from "./index.ts";
 export const consoleFrame = texts("consoleFrame", {
   title: "Server console",
   close: "Close console",
-  skip: "Skip to content",
   alerts: { one: "{count} alert", other: "{count} alerts" },
   groups: { people: "People", communities: "Communities", server: "Server" },
   names: {

@@ -7,6 +7,7 @@ export const navigation = texts("navigation", {
   nextNotice: "Next notice",
   showPassword: "Show password",
   search: "Search settings",
+  skip: "Skip to content",
   noResults: "No settings found.",
   groups: { user: "User settings", app: "App settings", developer: "Developer" },
 });

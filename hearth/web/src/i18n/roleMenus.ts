@@ -5,7 +5,6 @@ export const roleMenus = texts("roleMenus", {
   title: "Role menus",
   about: "Let members pick their own roles with buttons or reactions.",
   create: "Create role menu",
-  none: "To use a message that is already there, choose Role menu in its menu.",
   summary: { buttons: "Buttons in {channel}", reactions: "Reactions in {channel}" },
   deletedChannel: "a deleted channel",
   deletedRole: "Deleted role",

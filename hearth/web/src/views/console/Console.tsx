@@ -1,5 +1,5 @@
 // The frame of the operator's console: the list of pages, the open page, and the question for a proof.
-import { createEffect, type JSX, on, onCleanup, Show, Suspense } from "solid-js";
+import { createEffect, type JSX, on, onCleanup, Show } from "solid-js";
 import { Dynamic } from "solid-js/web";
 import { consoleFrame as text } from "../../i18n/console.ts";
 import { DialogHost } from "../../parts/shell/DialogHost.tsx";
@@ -8,15 +8,13 @@ import { serverAlerts } from "../../store/console/serverAlerts.ts";
 import { session } from "../../store/users/session.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Icon } from "../../ui/Icon.tsx";
-import { narrow } from "../../ui/media.ts";
 import { path } from "../../ui/router.ts";
 import type { PageGroup } from "../../parts/shell/settingsPages.ts";
-import { SettingsLayout } from "../settings/SettingsLayout.tsx";
+import { focusPage, SettingsLayout } from "../settings/SettingsLayout.tsx";
 import styles from "./Console.module.css";
 import { type ConsolePage, GROUPS, PAGES } from "./pages.ts";
 import { ProofQuestion } from "./ProofQuestion.tsx";
 import { ViewerHost } from "../../parts/messages/media/ViewerHost.tsx";
-import { Placeholder } from "../../parts/shell/LoadStatus.tsx";
 import { serverName } from "../../store/shell/identity.ts";
 import { returnToMainWindow } from "../../parts/shell/keyboard/navigation.ts";
 
@@ -43,40 +41,26 @@ export default function Console(): JSX.Element {
 function Frame(): JSX.Element {
   const parts = () => path().split("/").filter(Boolean).slice(1);
   const page = () => PAGES.find((one) => one.name === parts()[0]) ?? (PAGES[0] as ConsolePage);
-  let main: HTMLElement | undefined;
-  const show = () => {
-    main?.scrollTo(0, 0);
-    main?.focus();
-  };
-  createEffect(on(() => parts().slice(0, 2).join("/"), show, { defer: true }));
+  createEffect(on(() => parts().slice(0, 2).join("/"), focusPage, { defer: true }));
   createEffect(() => {
     document.title = `${page().title} · ${text.title} · ${serverName()}`;
   });
   onCleanup(() => proofAnswered(false));
   return (
     <>
-      <Show when={!narrow()}>
-        <a class={styles.skip} href="#console-page" onClick={(event) => (event.preventDefault(), show())}>
-          {text.skip}
-        </a>
-      </Show>
       <SettingsLayout
-        wide
         title={text.title}
         label={text.title}
         base="/console"
         area="console"
         groups={pageGroups()}
         currentTab={page().name}
+        pageLabel={page().title}
         closeLabel={text.close}
         onClose={close}
-        onSelect={show}
+        onSelect={focusPage}
       >
-        <main ref={main} id="console-page" class={styles.main} tabindex="0" aria-label={page().title}>
-          <Suspense fallback={<Placeholder />}>
-            <Dynamic component={page().view} rest={parts().slice(1)} />
-          </Suspense>
-        </main>
+        <Dynamic component={page().view} rest={parts().slice(1)} />
       </SettingsLayout>
       <DialogHost />
       <ViewerHost />

@@ -1,4 +1,4 @@
-// The pieces that the pages of the console share: headings, panels, facts, tables, search, and questions.
+// The pieces that the pages of the console share: headings, parts, facts, tables, search, and questions.
 import { createUniqueId, For, type JSX, onCleanup, Show } from "solid-js";
 import { common } from "../../i18n/common.ts";
 import { consoleFrame as text } from "../../i18n/console.ts";
@@ -8,6 +8,7 @@ import { TextField } from "../../ui/Field.tsx";
 import { Icon } from "../../ui/Icon.tsx";
 import { follow, navigateUp } from "../../ui/router.ts";
 import { sending } from "../../ui/sending.ts";
+import settings from "../settings/Settings.module.css";
 import { type Call, type List, steadily } from "./calls.ts";
 import styles from "./pieces.module.css";
 import { registerParentPage } from "../../ui/pages/subpage.ts";
@@ -23,7 +24,7 @@ export function Page(props: { title: string; intro?: JSX.Element; actions?: JSX.
     return back && { name: back[1], open: () => navigateUp(back[0]) };
   });
   return (
-    <div class={styles.page}>
+    <div class={settings.section}>
       <header class={styles.head}>
         <Show when={!narrow() && props.back}>
           {(back) => (
@@ -41,7 +42,7 @@ export function Page(props: { title: string; intro?: JSX.Element; actions?: JSX.
   );
 }
 
-/** A panel of a page, with a heading. */
+/** A part of a page, with a heading. */
 export function Part(props: { title: string; intro?: JSX.Element; actions?: JSX.Element; children?: JSX.Element }): JSX.Element {
   const id = createUniqueId();
   return (

@@ -1,16 +1,26 @@
-// The title and tabs of a settings page that has several sections.
-import { Index, type JSX } from "solid-js";
-import type { PageLink } from "../../parts/shell/settingsPages.ts";
+// The tabs of a settings page that has several sections.
+import { Index, type JSX, Show } from "solid-js";
 import { followWith, navigateUp } from "../../ui/router.ts";
-import styles from "./Settings.module.css";
+import styles from "./SectionTabs.module.css";
 
 // A tab replaces the history entry, so Back leaves the page. Unlike a redirect, `navigateUp` protects typed text.
 const switchTab = followWith(navigateUp);
 
-export function SectionTabs(props: { page: PageLink; base: string; current: string }): JSX.Element {
+interface TabsProps {
+  page: { name: string; sections?: { tab: string; name: string }[] };
+  /** Each section is at BASE/TAB. */
+  base: string;
+  current: string;
+  /** The page has a heading above the tabs, so they don't show its name. */
+  untitled?: boolean;
+}
+
+export function SectionTabs(props: TabsProps): JSX.Element {
   return (
-    <nav class={styles.tabs} aria-label={props.page.name}>
-      <p aria-hidden="true">{props.page.name}</p>
+    <nav class={styles.tabs} classList={{ [styles.titled as string]: !props.untitled }} aria-label={props.page.name}>
+      <Show when={!props.untitled}>
+        <p aria-hidden="true">{props.page.name}</p>
+      </Show>
       <div>
         <Index each={props.page.sections}>
           {(section) => (

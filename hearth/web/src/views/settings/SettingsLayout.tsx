@@ -1,5 +1,5 @@
-// The frame of all settings: a grouped list of pages beside the open page. Phones show one of the two.
-import { createEffect, createMemo, createSignal, Index, type JSX, on, Show } from "solid-js";
+// The frame of all settings and of the console: a grouped list of pages beside the open page. Phones show one of the two.
+import { createEffect, createMemo, createSignal, Index, type JSX, on, onCleanup, Show, Suspense } from "solid-js";
 import { Dynamic } from "solid-js/web";
 import { navigation } from "../../i18n/navigation.ts";
 import { Badge } from "../../ui/Badge.tsx";
@@ -9,14 +9,17 @@ import { Icon } from "../../ui/Icon.tsx";
 import { loaded } from "../../ui/loaded.ts";
 import { createResource } from "../../ui/loading/resource.ts";
 import { narrow } from "../../ui/media.ts";
+import { OPEN } from "../../ui/open.ts";
 import { follow, match, navigateUp, path } from "../../ui/router.ts";
 import { type PageGroup, pageOf } from "../../parts/shell/settingsPages.ts";
 import { revealSetting } from "../../parts/shell/revealSetting.ts";
 import { loadSettingsIndex } from "../../parts/shell/settingsIndex.ts";
 import { searchPages } from "./searchPages.ts";
+import { SectionTabs } from "./SectionTabs.tsx";
 import styles from "./SettingsLayout.module.css";
 import { LegalLinks } from "../../parts/shell/LegalLinks.tsx";
 import { parentPage } from "../../ui/pages/subpage.ts";
+import { Placeholder } from "../../parts/shell/LoadStatus.tsx";
 
 interface LayoutProps {
   title: string;
@@ -32,13 +35,27 @@ interface LayoutProps {
   parent?: { path: string; name: string };
   /** Buttons below the list. */
   actions?: JSX.Element;
-  /** Give the page the full width. The close button then stands above the list. */
-  wide?: boolean;
+  /** The accessible name of the open page. */
+  pageLabel?: string;
   closeLabel: string;
   onClose: () => void;
   onSelect?: () => void;
-  /** The open page, as a `main` element. */
+  /** The open page. */
   children: JSX.Element;
+}
+
+const PAGE_ID = "settings-page";
+
+/** Show the open page from its top, and give it the focus. */
+export function focusPage(): void {
+  const page = document.getElementById(PAGE_ID);
+  page?.scrollTo(0, 0);
+  page?.focus();
+}
+
+function skipToPage(event: MouseEvent): void {
+  event.preventDefault();
+  focusPage();
 }
 
 function goUp(listPath: string): void {
@@ -75,26 +92,41 @@ export function SettingsLayout(props: LayoutProps): JSX.Element {
   };
   // The focused element disappears with its half of the layout.
   createEffect(on(listOnly, (list) => (list ? lastLink : layout.querySelector("main"))?.focus(), { defer: true }));
+  const closeOnEscape = (event: KeyboardEvent) => {
+    if (event.key !== "Escape" || document.querySelector(OPEN)) return;
+    // The same key would close the question about unsaved changes.
+    event.preventDefault();
+    props.onClose();
+  };
+  addEventListener("keydown", closeOnEscape);
+  onCleanup(() => removeEventListener("keydown", closeOnEscape));
+  const tabbedPage = () => {
+    const page = pageOf(props.groups, props.currentTab);
+    return page?.sections && page;
+  };
+  const arrowPath = () => (narrow() ? backPath() : undefined);
   return (
-    <div ref={layout} class={styles.layout} data-wide={props.wide || undefined}>
-      <Show when={narrow()}>
-        <header class={styles.bar}>
-          <Show when={backPath()}>
-            {(to) => <IconButton icon="back" label={navigation.back} onClick={() => goUp(to())} />}
-          </Show>
+    <div ref={layout} class={styles.layout}>
+      <Show when={!narrow()}>
+        <a class={styles.skip} href={`#${PAGE_ID}`} onClick={skipToPage}>
+          {navigation.skip}
+        </a>
+      </Show>
+      <header class={styles.bar}>
+        <Show when={arrowPath()}>{(to) => <IconButton icon="back" label={navigation.back} onClick={() => goUp(to())} />}</Show>
+        <Show when={narrow()}>
           <Dynamic component={listOnly() ? "h1" : "p"} class="cut grow">
             {parentPage()?.name ?? props.title}
           </Dynamic>
+        </Show>
+        <Show when={!arrowPath()}>
           <IconButton icon="close" label={props.closeLabel} onClick={() => props.onClose()} />
-        </header>
-      </Show>
+        </Show>
+      </header>
       <div class={styles.sidebar} role={listOnly() ? "main" : undefined} hidden={narrow() && !listOnly()}>
         <nav aria-label={props.label}>
           <Show when={!narrow()}>
-            <div class={styles.title}>
-              {props.wide && <IconButton icon="back" label={props.closeLabel} onClick={() => props.onClose()} />}
-              <h2 class="cut">{props.title}</h2>
-            </div>
+            <h2 class={`cut ${styles.title}`}>{props.title}</h2>
             <Show when={props.parent}>
               <a href={props.parent?.path} onClick={follow}>
                 <Icon name="back" size={18} /> {props.parent?.name}
@@ -116,7 +148,16 @@ export function SettingsLayout(props: LayoutProps): JSX.Element {
           <LegalLinks />
         </nav>
       </div>
-      <Show when={!listOnly()}>{props.children}</Show>
+      <Show when={!listOnly()}>
+        <main id={PAGE_ID} class={styles.main} tabindex="0" aria-label={props.pageLabel}>
+          <div class={styles.column}>
+            <Show when={tabbedPage()}>
+              {(page) => <SectionTabs page={page()} base={props.base} current={props.currentTab} />}
+            </Show>
+            <Suspense fallback={<Placeholder />}>{props.children}</Suspense>
+          </div>
+        </main>
+      </Show>
     </div>
   );
 }

@@ -1,5 +1,5 @@
 // The console's page of one community: its parts, its facts, and the steps that change all of it.
-import { type Component, createSignal, For, type JSX, Show } from "solid-js";
+import { type Component, createSignal, type JSX, Show } from "solid-js";
 import { Dynamic } from "solid-js/web";
 import { consoleCall, LONG } from "../../../actions/console/console.ts";
 import { bytes } from "../../../core/time/duration.ts";
@@ -7,13 +7,12 @@ import { addFieldWords } from "../../../core/api/refusals.ts";
 import { consoleFrame } from "../../../i18n/console.ts";
 import { consoleCommunities as text } from "../../../i18n/consoleCommunities.ts";
 import { Button } from "../../../ui/Button.tsx";
-import { follow, navigate } from "../../../ui/router.ts";
+import { navigate } from "../../../ui/router.ts";
 import { saveFile } from "../../../parts/shell/saveFile.ts";
 import { say } from "../../../ui/toast.tsx";
 import { InvitesOf } from "../Invites.tsx";
 import { ask, Buttons, createCall, Facts, FormDialog, Loaded, Page, Part } from "../pieces.tsx";
 import { AppealsOf } from "../Reports.tsx";
-import styles from "../shared.module.css";
 import { type CommunityDetails, count, Name, PersonField, When } from "../shared.tsx";
 import { Authors } from "./Authors.tsx";
 import { Bans } from "./Bans.tsx";
@@ -22,6 +21,7 @@ import { Members, Roles } from "./Members.tsx";
 import { Messages } from "./Messages.tsx";
 import { Why } from "./Why.tsx";
 import { narrow } from "../../../ui/media.ts";
+import { SectionTabs } from "../../settings/SectionTabs.tsx";
 import { PageList } from "../../../ui/pages/PageList.tsx";
 
 addFieldWords({ USER_IS_DISABLED: text.transfer.disabled });
@@ -57,19 +57,7 @@ export function OneCommunity(props: { id: string; tab?: string }): JSX.Element {
         {(one) => (
           <>
             <Show when={!narrow()}>
-              <nav class={styles.tabs} aria-label={text.sections}>
-                <ul>
-                  <For each={tabs()}>
-                    {(name) => (
-                      <li>
-                        <a href={`${base}/${name}`} aria-current={name === tab() ? "page" : undefined} onClick={follow}>
-                          {text.tabs[name]}
-                        </a>
-                      </li>
-                    )}
-                  </For>
-                </ul>
-              </nav>
+              <SectionTabs untitled page={{ name: text.sections, sections: tabs().map((name) => ({ tab: name, name: text.tabs[name] })) }} base={base} current={tab()} />
             </Show>
             <Show when={narrow() && !isSubpage()}>
               <PageList label={text.sections} rows={tabs().slice(1).map((name) => ({ name: text.tabs[name], href: `${base}/${name}` }))} />

@@ -46,7 +46,7 @@ export function Greetings(props: { guildId: Id }): JSX.Element {
       title={text.title}
       about={text.about}
       action={
-        <Button icon={loaded(found) ? "pencil" : "plus"} disabled={!isLoaded()} onClick={() => setEditing(true)}>
+        <Button disabled={!isLoaded()} onClick={() => setEditing(true)}>
           {loaded(found) ? text.edit : text.create}
         </Button>
       }

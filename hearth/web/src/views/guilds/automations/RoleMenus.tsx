@@ -37,28 +37,30 @@ export function RoleMenus(props: { guildId: Id }): JSX.Element {
       about={text.about}
       action={<Button onClick={() => setEditing({})}>{text.create}</Button>}
     >
-      <Rows found={menus} nothing={text.none}>
-        {(menu) => (
-          <>
-            <span class="grow">
-              <b>{menu.options.map((option) => roleName(props.guildId, option.role_id)).join(", ")}</b>
-              <span class="soft small">{place(menu)}</span>
-              <Problems guildId={props.guildId} offers={menu.options} message={menu.problem} />
-            </span>
-            <div class={styles.tools}>
-              <Show when={menu.problem !== "message_deleted"}>
-                <IconButton
-                  icon="chat"
-                  label={text.jump}
-                  onClick={() => jumpTo({ id: menu.message_id, channel_id: menu.channel_id })}
-                />
-                <IconButton icon="pencil" label={text.edit} onClick={() => setEditing({ existing: toExisting(menu) })} />
-              </Show>
-              <IconButton icon="trash" label={text.remove} onClick={() => remove(menu)} />
-            </div>
-          </>
-        )}
-      </Rows>
+      <Show when={menus.error || menus.latest?.length}>
+        <Rows found={menus} nothing="">
+          {(menu) => (
+            <>
+              <span class="grow">
+                <b>{menu.options.map((option) => roleName(props.guildId, option.role_id)).join(", ")}</b>
+                <span class="soft small">{place(menu)}</span>
+                <Problems guildId={props.guildId} offers={menu.options} message={menu.problem} />
+              </span>
+              <div class={styles.tools}>
+                <Show when={menu.problem !== "message_deleted"}>
+                  <IconButton
+                    icon="chat"
+                    label={text.jump}
+                    onClick={() => jumpTo({ id: menu.message_id, channel_id: menu.channel_id })}
+                  />
+                  <IconButton icon="pencil" label={text.edit} onClick={() => setEditing({ existing: toExisting(menu) })} />
+                </Show>
+                <IconButton icon="trash" label={text.remove} onClick={() => remove(menu)} />
+              </div>
+            </>
+          )}
+        </Rows>
+      </Show>
       <Show when={editing()} keyed>
         {({ existing }) => (
           <RoleMenuDialog
