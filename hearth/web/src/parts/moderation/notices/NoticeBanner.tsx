@@ -21,11 +21,11 @@ interface News {
 let announcedId: Id | undefined;
 
 function newsIn(cases: MyCases | undefined): News | undefined {
-    const unread = cases?.notices.filter((notice) => !notice.seen) ?? [];
-    const [newest] = unread;
-    if (!cases || !newest) return undefined;
-    const sentence = `${describeNotice(newest)} ${explainNotice(newest, cases)}`.trim();
-    return { id: newest.id, sentence, count: unread.length };
+  const unread = cases?.notices.filter((notice) => !notice.seen) ?? [];
+  const [newest] = unread;
+  if (!cases || !newest) return undefined;
+  const sentence = `${describeNotice(newest)} ${explainNotice(newest, cases)}`.trim();
+  return { id: newest.id, sentence, count: unread.length };
 }
 
 export function NoticeBanner(props: { cases: MyCases | undefined }): JSX.Element {

@@ -18,7 +18,8 @@ export function describeNotice(notice: MyNotice): string {
   const time = moment ? stampWithin(Date.parse(moment), today()) : "";
   const values = { by: text.actors[notice.actor], place: placeOf(notice), count: notice.count, time };
   const isOneMessage = notice.kind === "messages_deleted" && notice.sent_at !== null;
-  return isOneMessage ? text.messageDeleted(values) : text.kinds[notice.kind](values);
+  const fill: (all: typeof values) => string = isOneMessage ? text.messageDeleted : text.kinds[notice.kind];
+  return fill(values);
 }
 
 /** Return why it happened, or "" if the user isn't told. */

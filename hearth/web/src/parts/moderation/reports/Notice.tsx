@@ -6,7 +6,14 @@ import { Icon } from "../../../ui/Icon.tsx";
 import { type BannerKind, BannerSlot } from "../../shell/Banners.tsx";
 import styles from "./cases.module.css";
 
-export function Notice(props: { kind?: BannerKind; text: string; action: string; onClick: () => void; hideLabel?: string; onHide?: () => void }): JSX.Element {
+export function Notice(props: {
+  kind?: BannerKind;
+  text: string;
+  action: string;
+  onClick: () => void;
+  hideLabel?: string;
+  onHide?: () => void;
+}): JSX.Element {
   return (
     <BannerSlot kind={props.kind ?? "task"}>
       <div class={styles.notice}>
@@ -20,4 +27,3 @@ export function Notice(props: { kind?: BannerKind; text: string; action: string;
     </BannerSlot>
   );
 }
-
