@@ -78,11 +78,12 @@ class _Drafts:
     def _for_member_update(self, member: Member, entry: AuditEntry) -> Iterator[ModerationNotice]:
         user_id, wall_ms, reason = member.user_id, self._runtime.wall_ms(), self._reason(entry)
         keys = {change["key"] for change in msgspec.json.decode(entry.changes or b"[]")}
+        before = self._call.before.members.get(user_id)  # An undo may bring the member back.
         if "communication_disabled_until" in keys:
             if member.is_timed_out(wall_ms):
                 until_ms = member.communication_disabled_until_ms
                 yield self.build(user_id, "timeout", reason=reason, until_ms=until_ms)
-            elif self._call.before.members[user_id].is_timed_out(wall_ms):
+            elif before is not None and before.is_timed_out(wall_ms):
                 yield self.build(user_id, "timeout_ended", reason=reason)
         if "nick" in keys:
             yield self.build(user_id, "nickname")
