@@ -51,12 +51,12 @@ from hearth.actions.webhooks import crossposts
 from hearth.actions.webhooks.feeds import polling as feeds
 from hearth.config import Config
 from hearth.net.gateway.connection import Gateway
-from hearth.net.gateway.session import RESUME_TIMEOUT_S
 from hearth.net.rest.http_server import HttpServer
 from hearth.runtime import checked_clock, clock_watch, follow_ups
 from hearth.runtime.idempotency import prune_receipts
 from hearth.runtime.maintenance import resume_purges, scan_for_orphans, trim_journal
 from hearth.runtime.periodic import run_periodically, supervise
+from hearth.runtime.presence.directory import RETURN_GRACE_S
 from hearth.runtime.runtime import Runtime
 from hearth.server.operator.alerts import run_alerts
 from hearth.server.operator.task_alerts import TaskReporter
@@ -151,7 +151,7 @@ LOG_JOBS = (
     Job("channel-purges", _PARTITIONS, resume_purges, HOUR_S),
     Job("account-purges", _COORDINATOR, finish_deletions),
     Job("ban-sweeps", _PARTITIONS, recover=resume_ban_sweeps),
-    Job("temporary-members", _PARTITIONS, delay_s=RESUME_TIMEOUT_S,
+    Job("temporary-members", _PARTITIONS, delay_s=RETURN_GRACE_S,
         recover=remove_temporary_members),
     Job("exports", _PARTITIONS, _maintain_exports, HOUR_S, recover=resume_exports),
 )

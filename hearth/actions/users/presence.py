@@ -85,12 +85,12 @@ async def find_activity(scope: SystemUserScope, body: ActivityBatch) -> dict[int
 
 @operation()
 async def is_connected(scope: SystemUserScope) -> bool:
-    """Return whether a user may have a session, with or without a connection."""
+    """Return whether a user may have a session, or has had one in the last few minutes."""
     return scope.runtime.presence.may_be_connected(int(scope.params["user_id"]))
 
 
 def watch_departures(runtime: Runtime) -> None:
-    """Let a user's leader end their temporary memberships with the last session."""
+    """Let a user's leader end their temporary memberships once they have stayed away."""
     batches = Batcher[int](runtime.tasks, "presences", MAX_PRESENCE_BATCH, sequential=True)
     handler = partial(_end_temporary_stays, runtime)
     runtime.presence.on_user_gone = lambda user_id: batches.add(user_id, handler)
@@ -123,7 +123,7 @@ async def remove_temporary_members(runtime: Runtime, partitions: PartitionFilter
 
 @operation(lock="call")
 async def end_temporary_stay(scope: GuildScope) -> None:
-    """Remove a temporary member whose last session has ended.
+    """Remove a temporary member who has stayed away for the grace period.
 
     Members with a role stay, and so do the owner and members who have returned meanwhile.
     """

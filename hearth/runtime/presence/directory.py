@@ -25,8 +25,8 @@ from hearth.runtime.state.activity import RECONNECT_GRACE_S
 HANDOVER_S = 15.0
 """How long a session that has moved away still counts, until its next worker reports it."""
 
-UNREACHABLE_S = 300.0
-"""How long a session that vanished without ending may come back, as after a hang or a split."""
+RETURN_GRACE_S = 300.0
+"""How long a user is expected back after a session has gone, as in a reload or a network split."""
 
 MAX_ENDED_RECORDS = 8
 """Keeps the row of a client that reconnects in a loop small."""
@@ -62,8 +62,8 @@ class PresenceDirectory:
         self._version = 0
         self._deadlines: dict[tuple[int, str], float] = {}
         """When to delete the own records of sessions that have ended or moved."""
-        self._unreachable: dict[int, float] = {}
-        """Led users with a vanished session, in the order of their deadlines."""
+        self._expected: dict[int, float] = {}
+        """Led users who have just lost a session, in the order of their deadlines."""
         self._departed: set[int] = set()
         """Led users whose last session ended while the table was incomplete."""
 
@@ -104,11 +104,11 @@ class PresenceDirectory:
         return any(session.session_id == session_id for session in self.sessions(user_id))
 
     def may_be_connected(self, user_id: int) -> bool:
-        """Return False only if a user certainly has no session. Ask the user's leader."""
+        """Return False only if a user has no session, and isn't expected back. Ask their leader."""
         if not self.is_complete:
             self._departed.add(user_id)
             return True
-        return user_id in self._unreachable or bool(self.sessions(user_id))
+        return user_id in self._expected or bool(self.sessions(user_id))
 
     def was_just_here(self, user_id: int) -> bool:
         """Return whether a user has a session, or one that their leader may not have stored."""
@@ -257,7 +257,7 @@ class PresenceDirectory:
 
     def sweep(self) -> None:
         """Drop expired records. Call this every second."""
-        now, unreachable = self._runtime.clock.now(), self._unreachable
+        now, expected = self._runtime.clock.now(), self._expected
         for user_id, session_id in [key for key, at in self._deadlines.items() if at <= now]:
             del self._deadlines[user_id, session_id]
             if (row := self.table.row(user_id, self.origin)) is None:
@@ -267,8 +267,8 @@ class PresenceDirectory:
             else:
                 self._publish(Withdrawal(user_id, self.origin, row.topics))
         departed, self._departed = self._departed, set()
-        for user_id in [*takewhile(lambda i: unreachable[i] <= now, unreachable)]:
-            del unreachable[user_id]
+        for user_id in [*takewhile(lambda i: expected[i] <= now, expected)]:
+            del expected[user_id]
             departed.add(user_id)
         for user_id in departed:
             if not self.may_be_connected(user_id):
@@ -337,8 +337,8 @@ class PresenceDirectory:
         self._runtime.activity.on_client_silent(user_id, self._runtime.clock.now() - silent_s)
 
     def _expect_back(self, user_id: int) -> None:
-        self._unreachable.pop(user_id, None)
-        self._unreachable[user_id] = self._runtime.clock.now() + UNREACHABLE_S
+        self._expected.pop(user_id, None)
+        self._expected[user_id] = self._runtime.clock.now() + RETURN_GRACE_S
 
     def _on_session_gone(self, user_id: int, session: PresenceRecord) -> None:
         session_id = session.session_id
@@ -355,11 +355,7 @@ class PresenceDirectory:
             # Its process has died, so nobody could report its silence.
             self._on_silence(user_id, HISTORY_S)
         if runtime.partitions.leads(user_id):
-            # A session that has really ended leaves a record that says so.
-            if not ends and self.uplink is not None:
-                self._expect_back(user_id)
-            if not self.may_be_connected(user_id):
-                self.on_user_gone(user_id)
+            self._expect_back(user_id)
         if not ends:
             self.on_session_lost(session_id)
         for hook in self.session_ended:

@@ -30,6 +30,7 @@ from hearth.core.ports.errors import DatabaseUnavailableError
 from hearth.core.users.models import User
 from hearth.core.users.presence import PresencePut
 from hearth.runtime.dispatch import dispatch_operation
+from hearth.runtime.presence.directory import RETURN_GRACE_S
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
 from tests.support.actions.ownership import proof
 from tests.support.actions.presence import report_presence
@@ -272,7 +273,14 @@ async def presence(app: AppHarness, user: int, session: str, status: str | None)
     """Report that a session of a user shows a status, or has ended."""
     body = None if status is None else PresencePut(status=status)  # pyright: ignore
     await report_presence(app, user, body, session)
-    await app.leader.tasks.wait("presences")
+
+
+async def wait_out(app: AppHarness, seconds: float = RETURN_GRACE_S) -> None:
+    """Let time pass, and end the stays that are over by then."""
+    app.clock.seconds += seconds
+    for leader in app.leaders:
+        leader.presence.sweep()
+        await leader.tasks.wait("presences")
     await settle()
 
 
@@ -285,18 +293,39 @@ async def test_temporary_members_are_removed_when_their_last_session_ends(app: A
         await presence(app, who, "b", "invisible")
     app.take_events()
     await presence(app, DAN, "a", None)
+    await wait_out(app)
     assert DAN in (await app.snapshot()).members
     # Invisible users still have a session.
     await presence(app, DAN, "b", None)
+    await wait_out(app)
     assert DAN not in (await app.snapshot()).members
     assert "GUILD_MEMBER_REMOVE" in app.take_events()
     await app.call("add_guild_member_role", ANN, guild_id=GUILD, user_id=EVE, role_id=MODS)
     for session in ("a", "b"):
         await presence(app, EVE, session, None)
+    await wait_out(app)
     assert EVE in (await app.snapshot()).members
     await presence(app, BOB, "c", "online")
     await presence(app, BOB, "c", None)
+    await wait_out(app)
     assert BOB in (await app.snapshot()).members
+
+
+async def test_each_departure_of_a_temporary_member_gets_the_whole_grace_period(
+    app: AppHarness,
+) -> None:
+    await strangers(app)
+    created = await make(app, temporary=True)
+    await app.call("accept_invite", DAN, code=created["code"])
+    for session in ("before the reload", "after the reload"):
+        await presence(app, DAN, session, "online")
+        await presence(app, DAN, session, None)
+        await wait_out(app, RETURN_GRACE_S - 1)
+        # The check that follows a restart or a failover may come at any moment.
+        await remove_temporary_members(app.leader)
+        assert DAN in (await app.snapshot()).members
+    await wait_out(app, 1)
+    assert DAN not in (await app.snapshot()).members
 
 
 async def test_an_owner_is_never_a_temporary_member(app: AppHarness) -> None:
@@ -308,6 +337,7 @@ async def test_an_owner_is_never_a_temporary_member(app: AppHarness) -> None:
         "update_guild", ANN, {"owner_id": str(DAN)} | await proof(app.leader), guild_id=GUILD
     )
     await presence(app, DAN, "a", None)
+    await wait_out(app)
     assert DAN in (await app.snapshot()).members
 
 

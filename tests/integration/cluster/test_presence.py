@@ -213,6 +213,10 @@ async def test_a_silent_workers_users_go_offline_and_guests_get_time(
         assert "GUILD_MEMBER_REMOVE" not in ann.names()
         cat.goodbye(1000)
         await env.settle()
+        assert "GUILD_MEMBER_REMOVE" not in ann.names()
+        env.clock.seconds += 300
+        workers.shared.sweep()
+        await env.settle()
     assert "GUILD_MEMBER_REMOVE" in ann.names()
 
 

@@ -132,7 +132,7 @@ async def test_accepting_an_invite_sends_the_guild(guild_env: GuildEnv) -> None:
     assert (greeting["type"], greeting["author"]["id"]) == (7, str(cat.id))
 
 
-async def test_temporary_members_are_removed_when_they_disconnect(guild_env: GuildEnv) -> None:
+async def test_a_temporary_member_can_reload(guild_env: GuildEnv) -> None:
     code = await invite(guild_env, temporary=True)
     cat = guild_env.create_user("cat")
     gateway = await cat.connect()
@@ -141,7 +141,11 @@ async def test_temporary_members_are_removed_when_they_disconnect(guild_env: Gui
     await cat.event("GUILD_CREATE")
     await guild_env.ann.event("GUILD_MEMBER_ADD")
     await gateway.close(1000)
-    assert (await guild_env.ann.event("GUILD_MEMBER_REMOVE"))["user"]["id"] == str(cat.id)
+    while (await guild_env.ann.event("PRESENCE_UPDATE"))["status"] != "offline":
+        pass
+    await cat.connect()
+    assert (await guild_env.ann.event("PRESENCE_UPDATE"))["status"] == "online"
+    assert (await cat.get(f"/guilds/{guild_env.guild}")).status == 200
 
 
 @pytest.mark.parametrize("password", [PASSWORD])

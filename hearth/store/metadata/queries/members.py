@@ -116,7 +116,7 @@ class MemberQueries(BaseQueries):
     async def temporary_members(self, partitions: PartitionFilter = None) -> list[Member]:
         """Return the temporary members without a role, of every guild.
 
-        They leave with their last session.
+        They leave a few minutes after their last session.
         """
         led = " OR ".join(in_partitions(column, partitions) for column in ("guild_id", "user_id"))
         return await self._many(MEMBERS, f"WHERE temporary = 1 AND roles = '[]' AND ({led})")
