@@ -33,6 +33,7 @@ from hearth.net.gateway.login_queue import (
     rank_login,
 )
 from hearth.net.gateway.presence.confirmations import Confirmations
+from hearth.net.gateway.presence.sessions import adopt_saved_status
 from hearth.net.gateway.protocol import (
     DECODE_ERROR,
     HEARTBEAT_ACK,
@@ -640,7 +641,7 @@ class GatewayConnection(WebSocketConnection):
         session.large_threshold = request.large_threshold
         session.confirms = request.confirms and not bot
         session.batches_presences = request.batches_presences and not bot
-        presence = request.presence or ONLINE
+        session.presence = request.presence or ONLINE
         if request.compress and self.coding is PLAIN:
             # Libraries also send `compress` beside a transport compression, where it has no effect.
             self.coding = ZLIB
@@ -682,6 +683,9 @@ class GatewayConnection(WebSocketConnection):
                 return
             # No await from here on, so that no commit is missed or delivered twice.
             if not bot:
+                status = user_data.settings["status"]
+                if request.presence is None or status == "invisible":
+                    adopt_saved_status(session, status)
                 user_data.presences = hub.presences.contacts.watch(
                     caller.user_id, login_data.watchers
                 )
@@ -689,7 +693,7 @@ class GatewayConnection(WebSocketConnection):
             own_user = render_ready_user(runtime, caller.user_id, login_data)
             dms = [] if bot else render_dms(runtime, caller.user_id, login_data.private)
             if not bot:
-                ready_user.add_live_state(runtime, user_data, session, presence)
+                ready_user.add_live_state(runtime, user_data, session)
         for event in ready.build_ready(
             runtime,
             session,
@@ -706,7 +710,6 @@ class GatewayConnection(WebSocketConnection):
         if bot and intents & ready.GUILDS:
             for aggregate in aggregates:
                 session.push(ready.build_guild_create(session, aggregate))
-        session.presence = presence
         announced = self._attach(session)
         hub.pump.write_now(session)
         # A client cannot resume without the session ID in READY, so READY never needs a replay.

@@ -38,7 +38,7 @@ from hearth.core.messages.events import MessageAck
 from hearth.core.oauth.integrations import Integration
 from hearth.core.ports.errors import DamagedMetadataError, StorageError
 from hearth.core.threads.events import ThreadEvent
-from hearth.core.users.events import AuthSessionChange, EventsLost
+from hearth.core.users.events import AuthSessionChange, EventsLost, UserSettingsUpdate
 from hearth.core.users.models import Token
 from hearth.core.users.subscriptions import Focus
 from hearth.core.visibility import VisibilityIndex, sort_gained, sort_lost
@@ -326,6 +326,8 @@ class Hub:
     ) -> None:
         if type(event) is MessageAck:
             self.focus.on_ack(event)
+        elif type(event) is UserSettingsUpdate and "status" in event.changed:
+            self.presences.set_saved_status(event.user, event.changed["status"])
         if isinstance(event, VoiceServerUpdate):
             self.voice.send_to_session(event)
         elif event.to == "user":

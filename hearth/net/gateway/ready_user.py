@@ -23,7 +23,6 @@ from hearth.core.users.events import friend_presence
 from hearth.core.users.models import PrivateUserObject, user_object
 from hearth.core.users.presence import (
     ClientPresence,
-    PresencePut,
     SessionObject,
     SharedPresence,
     session_object,
@@ -98,14 +97,9 @@ async def send_operator_alerts(runtime: Runtime, login_data: ReadyData) -> None:
             await dispatch(runtime, show_alerts, SYSTEM, {"user_id": login_data.account.user_id})
 
 
-def add_live_state(
-    runtime: Runtime,
-    user_data: ReadyUserData,
-    session: Session,
-    presence: PresencePut,
-) -> None:
+def add_live_state(runtime: Runtime, user_data: ReadyUserData, session: Session) -> None:
     """Add the user's current sessions."""
-    own = ClientPresence(session.id, session.client, presence)
+    own = ClientPresence(session.id, session.client, session.presence)
     others = runtime.presence.sessions(session.user_id)
     user_data.sessions = [session_object(presence) for presence in (*others, own)]
 

@@ -211,6 +211,7 @@ class Session:
         "events",
         "id",
         "intents",
+        "is_invisible",
         "is_restored",
         "is_silent",
         "is_user",
@@ -258,6 +259,8 @@ class Session:
         """GUILD_CREATE of a guild with more members lists online members only."""
         self.presence = ONLINE
         """The last presence of the session. It is shown again after a resume."""
+        self.is_invisible = False
+        """Whether the user's saved status is known to be Invisible, which overrules the client."""
         self.present = False
         """Whether the session counts for its user's presence."""
         self.detached_at = 0.0

@@ -6,6 +6,8 @@ from contextlib import suppress
 from functools import partial
 from operator import attrgetter
 
+from msgspec.structs import replace
+
 from hearth.actions.users.presence import update_presence, watch_departures
 from hearth.core.cluster.presence.records import PresenceRecord
 from hearth.core.operations import Principal, operation_of
@@ -15,6 +17,7 @@ from hearth.core.users.presence import (
     MAX_PRESENCE_BATCH,
     PresencePut,
     SessionPresence,
+    Status,
     session_object,
 )
 from hearth.net.gateway import audience
@@ -28,6 +31,13 @@ from hearth.runtime.rate_limits import count_call
 from hearth.util.batches import Batcher
 
 _last_change = attrgetter("session_id", "claim", "put")
+
+
+def adopt_saved_status(session: Session, status: Status) -> None:
+    """Give a session the status in its user's settings, without publishing it."""
+    session.is_invisible = status == "invisible"
+    if session.presence.status != status:
+        session.presence = replace(session.presence, status=status)
 
 
 class PresenceHandler:
@@ -103,6 +113,8 @@ class PresenceHandler:
     def update(self, session: Session, caller: Principal, put: PresencePut) -> None:
         """Handle opcode 3. Raises `ApiError` above the rate limit."""
         runtime, operation = self._runtime, operation_of(update_presence)
+        if session.is_invisible:  # A page that thaws may not have heard of the choice yet.
+            put = replace(put, status="invisible")
         if put.is_visible or not session.presence.is_visible:  # Hiding must always work.
             count_call(runtime, runtime.null_aggregate, operation.bucket, operation.rate, caller, 0)
         session.presence = put
@@ -111,6 +123,18 @@ class PresenceHandler:
             self._report(session)
         if not put.afk:
             self._directory.record_activity(session.user_id)
+
+    def set_saved_status(self, user_id: int, status: Status) -> None:
+        """Apply a user's choice to their sessions, including those whose client is asleep."""
+        for session in self._hub.by_user.get(user_id, ()):
+            before = session.presence
+            adopt_saved_status(session, status)
+            if session.present and session.presence != before:
+                self._later(partial(self._report_if_present, session))
+
+    def _report_if_present(self, session: Session) -> None:
+        if session.present and self._hub.sessions.get(session.id) is session:
+            self._report(session)
 
     def set_silence(self, session: Session, silent_ms: int) -> None:
         """Tell leaders how long a client has confirmed nothing. Other users see no change."""
