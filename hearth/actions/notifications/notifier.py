@@ -37,6 +37,7 @@ from hearth.actions.notifications.fanout import (
 )
 from hearth.actions.notifications.push.grouping import KINDS_BY_URGENCY, NotificationGrouper
 from hearth.actions.notifications.push.outbox import CLOSE_TIMEOUT_S, Outcome, PushJob, PushOutbox
+from hearth.actions.notifications.push.revisions import NotificationReviser
 from hearth.actions.notifications.recipients import INVALIDATING_EVENTS, RecipientCache
 from hearth.actions.notifications.saved_messages import DeliveredReminders, mark_reminders_delivered
 from hearth.actions.notifications.security_alerts import push_security_alert
@@ -76,6 +77,7 @@ from hearth.core.retry import backoff_s
 from hearth.core.text.unicode import truncate
 from hearth.core.users.events import SecurityEventCreate
 from hearth.core.users.models import Token
+from hearth.core.users.relationships import Relationship
 from hearth.core.visibility import VisibilityIndex
 from hearth.core.voice.events import CallDelete, CallUpdate
 from hearth.runtime.aggregate import Aggregate
@@ -164,6 +166,14 @@ class Notifier:
             outbox=self.outbox,
             on_withheld=self._record_decision,
             on_dismissed=self._dismiss_call,
+        )
+        self.reviser = NotificationReviser(
+            runtime,
+            evaluator=self.evaluator,
+            grouper=self.grouper,
+            outbox=self.outbox,
+            summarize=self._summarize,
+            dismiss=self._dismiss,
         )
         self.has_large_batches = asyncio.Event()
         """Set while a large batch is due."""
@@ -571,7 +581,7 @@ class Notifier:
         text, count = self._can_show_text(user_id), len(posts) + earlier
         texts = self.recipients.get_translations(user_id)
         render = self.grouper.add_messages(
-            user_id, location, message.id, kind, count, texts, text=text
+            user_id, location, [post.id for post, _ in posts], kind, count, texts, text=text
         )
         job = PushJob(
             user_id=user_id,
@@ -688,7 +698,8 @@ class Notifier:
         add, user_id = self.decision_log.add, job.user_id
         for post, verdict in job.posts:
             if outcome == "no_device":
-                add(user_id, post, "never", outcome)
+                has_page = self.recipients.has_open_page(user_id)
+                add(user_id, post, "never", "page_open" if has_page else outcome)
             else:
                 add(
                     user_id,
@@ -703,7 +714,7 @@ class Notifier:
         if outcome != "waiting":
             self._mark_delivered(job)
         if outcome == "sent" and notification.kind in ("message", "mention", "dm"):
-            self.grouper.mark_delivered(user_id, notification.tag)
+            self.grouper.mark_delivered(user_id, notification, job.edited_ms)
             if not self.grouper.has_unread(user_id, notification.tag):
                 self._dismiss(user_id, notification.tag)  # It was read while in flight.
 
@@ -737,9 +748,12 @@ class Notifier:
         self, aggregate: Aggregate | None, before: VisibilityIndex | None, commit: Commit
     ) -> None:
         """Update notification state after a commit."""
+        self.reviser.on_commit(commit)
         for entity in commit.save:
             if type(entity) is RecipientChange and self.recipients.is_tracked(entity.user_id):
                 self._invalidate(entity.user_id)
+            elif type(entity) is Relationship:  # It may be a block. Every leader gets these.
+                self.reviser.check_user(entity.user_id)
         for entity in commit.delete:
             if isinstance(entity, Token):
                 self.outbox.on_logout(entity.user_id)

@@ -119,6 +119,11 @@ class RecipientCache:
         sessions = self._runtime.presence.sessions(user_id)
         return any(session.confirms and session.may_be_reading for session in sessions)
 
+    def has_open_page(self, user_id: int) -> bool:
+        """Return whether a user has a responsive page, which announces messages by itself."""
+        sessions = self._runtime.presence.sessions(user_id)
+        return any(session.confirms and not session.is_silent for session in sessions)
+
     def is_active(self, user_id: int) -> bool:
         """Return whether a user is using a client."""
         active_ms = self.get_recipient(user_id, 0, may_read=True).active_ms

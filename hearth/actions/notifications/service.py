@@ -5,6 +5,7 @@ import logging
 from functools import partial
 
 from hearth.actions.notifications.notifier import Notifier
+from hearth.actions.notifications.push.revisions import REVISION_DELAY_S
 from hearth.core.ports.errors import StorageError
 from hearth.runtime.periodic import Backoff, supervise
 from hearth.runtime.runtime import Runtime
@@ -67,6 +68,9 @@ async def run(runtime: Runtime) -> None:
         await notifier.has_large_batches.wait()
         await notifier.send_large_batches()
 
+    async def collect_changes(_: float) -> None:
+        await runtime.load.sleep(REVISION_DELAY_S)
+
     async def save() -> None:
         nonlocal full_save_at
         decision_log = notifier.decision_log
@@ -92,6 +96,12 @@ async def run(runtime: Runtime) -> None:
             ),
             repeat("notification-delivery", send, wakeup=due),
             repeat("notification-batches", send_large_batches, 0.0),
+            repeat(
+                "notification-revisions",
+                notifier.reviser.revise,
+                wakeup=notifier.reviser.has_work,
+                pause=collect_changes,
+            ),
             repeat("notification-decisions", save, 0.0),
         )
     finally:

@@ -1,8 +1,9 @@
 """Groups notifications by channel, so that a new one replaces the one a device is showing."""
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping, Sequence
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from hearth.core.i18n.texts import Translations
 from hearth.core.notifications.formatting import (
@@ -12,6 +13,7 @@ from hearth.core.notifications.formatting import (
     NotificationKind,
     build_burst_notification,
     build_channel_notification,
+    call_tag,
     channel_tag,
 )
 from hearth.core.notifications.push.ports import Notification
@@ -32,6 +34,9 @@ ROUNDING_MS = 5_000
 BURST_WINDOW_MS = 60_000
 BURST_CHANNELS = 3
 """Guild channels that can notify separately within `BURST_WINDOW_MS` before being merged."""
+
+MAX_TRACKED_MESSAGES = 20
+"""The newest messages of a group, which its notification can fall back to."""
 
 KINDS_BY_URGENCY: tuple[NotificationKind, ...] = ("call", "dm", "mention", "message")
 """The kinds of notifications, most urgent first."""
@@ -56,6 +61,13 @@ class NotificationGroup(Struct, eq=False, kw_only=True):
     """The notifications that cover these messages: the channel's own, a burst, or both."""
     delivered: bool = False
     """Whether some device shows it."""
+    message_ids: tuple[int, ...] = ()
+    kind: NotificationKind = "message"
+    shown_id: int = 0
+    """The message in the last notification that was delivered under the group's own tag."""
+    shown_edited_ms: int | None = None
+    edits: int = 0
+    """How often that message's edits have replaced the notification."""
 
 
 class NotificationGrouper:
@@ -65,6 +77,42 @@ class NotificationGrouper:
         self._runtime = runtime
         self._groups: dict[int, dict[int, NotificationGroup]] = {}
         self._bursts: dict[int, NotificationGroup] = {}
+        self._users: dict[int, dict[int, set[int]]] = {}
+        """The users with a group, by guild or DM and then by channel."""
+
+    def groups_of(self, user_id: int) -> Mapping[int, NotificationGroup]:
+        """Return a user's groups by channel."""
+        return self._groups.get(user_id, {})
+
+    def burst_of(self, user_id: int) -> NotificationGroup | None:
+        """Return the state of a user's notification for many channels, if there is one."""
+        return self._bursts.get(user_id)
+
+    def users_by_channel(self, aggregate_id: int) -> dict[int, set[int]]:
+        """Return the users who have a group in each channel of a guild or DM."""
+        return self._users.get(aggregate_id, {})
+
+    def _open(self, user_id: int, guild_id: int, channel_id: int) -> NotificationGroup:
+        """Return a channel's group, which is created if necessary."""
+        groups = self._groups.setdefault(user_id, {})
+        if channel_id not in groups:
+            now_ms = self._runtime.wall_ms()
+            groups[channel_id] = NotificationGroup(guild_id=guild_id, sent_ms=now_ms)
+            channels = self._users.setdefault(guild_id or channel_id, {})
+            channels.setdefault(channel_id, set()).add(user_id)
+        return groups[channel_id]
+
+    def _remove(self, user_id: int, channel_id: int) -> None:
+        groups = self._groups[user_id]
+        aggregate_id = groups.pop(channel_id).guild_id or channel_id
+        if not groups:
+            del self._groups[user_id]
+        channels = self._users[aggregate_id]
+        channels[channel_id].discard(user_id)
+        if not channels[channel_id]:
+            del channels[channel_id]
+        if not channels:
+            del self._users[aggregate_id]
 
     def next_allowed_ms(
         self, user_id: int, location: tuple[int, int], kinds: Iterable[NotificationKind]
@@ -92,23 +140,27 @@ class NotificationGrouper:
         self,
         user_id: int,
         location: ChannelLocation,
-        last_id: int,
+        message_ids: Sequence[int],
         kind: NotificationKind,
         count: int,
         texts: Translations,
         *,
         text: bool,
     ) -> NotificationRenderer:
-        """Add `count` messages to a channel's group, and return its notification renderer."""
+        """Add `count` messages to a channel's group, and return its notification renderer.
+
+        `message_ids` are the newest of them, in order.
+        """
         now_ms = self._runtime.wall_ms()
-        groups = self._groups.setdefault(user_id, {})
-        group = groups.get(location.channel_id)
-        if group is None:
-            group = groups[location.channel_id] = NotificationGroup(guild_id=location.guild_id)
+        group = self._open(user_id, location.guild_id, location.channel_id)
+        groups = self._groups[user_id]
+        known_ids = sorted({*group.message_ids, *message_ids})
+        group.message_ids = tuple(known_ids[-MAX_TRACKED_MESSAGES:])
+        group.kind, group.edits = kind, 0
         group.count += count
         group.send_count += 1
         group.urgent += count if kind != "message" else 0
-        group.last_id, group.sent_ms = last_id, now_ms
+        group.last_id, group.sent_ms = message_ids[-1], now_ms
         badge = self.badge_count(user_id)
         recent = [
             group
@@ -117,7 +169,7 @@ class NotificationGrouper:
         ]
         if location.guild_id and len(recent) > BURST_CHANNELS:
             burst = self._bursts.setdefault(user_id, NotificationGroup(guild_id=0))
-            burst.sent_ms = now_ms
+            burst.sent_ms, burst.kind = now_ms, kind
             _add_tag(group, BURST_TAG)
             messages = sum(entry.count for entry in recent)
             guilds = len({entry.guild_id for entry in recent})
@@ -141,13 +193,56 @@ class NotificationGrouper:
 
     def track(self, user_id: int, channel_id: int, message_id: int, tag: str) -> None:
         """Have another notification of a DM dismissed once its message has been read."""
-        empty = NotificationGroup(guild_id=0, sent_ms=self._runtime.wall_ms())
-        group = self._groups.setdefault(user_id, {}).setdefault(channel_id, empty)
+        group = self._open(user_id, guild_id=0, channel_id=channel_id)
         group.last_id = max(group.last_id, message_id)
         _add_tag(group, tag)
 
-    def mark_delivered(self, user_id: int, tag: str) -> None:
+    def retain(self, user_id: int, channel_id: int, message_ids: Sequence[int]) -> Sequence[str]:
+        """Drop all other tracked messages from a group, and return the tags to dismiss."""
+        group = self._groups[user_id][channel_id]
+        group.count = max(group.count - len(group.message_ids), 0) + len(message_ids)
+        group.urgent = min(group.urgent, group.count)
+        group.message_ids = tuple(message_ids)
+        has_call = call_tag(channel_id) in group.tags
+        if message_ids:
+            if not has_call:
+                group.last_id = message_ids[-1]
+            return ()
+        if has_call:  # A missed call stays until it is read.
+            group.tags, group.count, group.urgent = (call_tag(channel_id),), 0, 0
+            return (channel_tag(channel_id),) if group.shown_id else ()
+        tags, delivered = self.mark_read(user_id, channel_id, group.last_id) or ((), False)
+        return tags if delivered else ()
+
+    def render_burst_without_text(self, user_id: int, texts: Translations) -> Notification:
+        """Return a silent burst notification that only counts. The burst must have a group."""
+        groups = {id: each for id, each in self._groups[user_id].items() if BURST_TAG in each.tags}
+        channel_id, newest = max(groups.items(), key=lambda item: item[1].last_id)
+        notification = build_burst_notification(
+            ChannelLocation(guild_id=newest.guild_id, channel_id=channel_id),
+            MessageExcerpt(message_id=newest.last_id, at_ms=newest.sent_ms, author="", text=""),
+            self._bursts[user_id].kind,
+            sum(group.count for group in groups.values()),
+            len({group.guild_id for group in groups.values()}),
+            texts,
+            text=False,
+            silent=True,
+            badge=self.badge_count(user_id),
+        )
+        # It quotes no message, so none can outdate it.
+        return replace(notification, message_id=0)
+
+    def mark_delivered(
+        self, user_id: int, notification: Notification, edited_ms: int | None
+    ) -> None:
         """Record that a device shows a notification, for all channels that share it."""
+        tag, shown = notification.tag, None
+        if tag == BURST_TAG:
+            shown = self._bursts.get(user_id)
+        elif tag == channel_tag(notification.channel_id):
+            shown = self.groups_of(user_id).get(notification.channel_id)
+        if shown is not None:
+            shown.shown_id, shown.shown_edited_ms = notification.message_id, edited_ms
         for group in self._groups.get(user_id, {}).values():
             if tag in group.tags:
                 group.delivered = True
@@ -164,19 +259,16 @@ class NotificationGrouper:
         Return the tags that no other channel shares, and whether any device shows them. Return None
         if the group has newer messages.
         """
-        groups = self._groups.get(user_id)
-        group = None if groups is None else groups.get(channel_id)
-        if groups is None or group is None or message_id < group.last_id:
+        group = self.groups_of(user_id).get(channel_id)
+        if group is None or message_id < group.last_id:
             return None
-        del groups[channel_id]
+        self._remove(user_id, channel_id)
         tags = group.tags
         if BURST_TAG in tags:
             if self.has_unread(user_id, BURST_TAG):
                 tags = tuple(tag for tag in tags if tag != BURST_TAG)
             else:
                 self._bursts.pop(user_id, None)
-        if not groups:
-            del self._groups[user_id]
         return tags, group.delivered
 
     def badge_count(self, user_id: int) -> int:
@@ -191,9 +283,8 @@ class NotificationGrouper:
                 for i, group in groups.items()
                 if group.sent_ms < since_ms or not self._runtime.leads(group.guild_id or i)
             ]:
-                del groups[channel_id]
+                self._remove(user_id, channel_id)
             if not groups:
-                del self._groups[user_id]
                 self._bursts.pop(user_id, None)
 
 

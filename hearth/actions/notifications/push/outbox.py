@@ -157,6 +157,11 @@ class PushOutbox:
         """The number of queued and in-flight notifications."""
         return len(self._waiting) + len(self._sending)
 
+    def is_pending(self, user_id: int, tag: str) -> bool:
+        """Return whether a notification is queued or in flight, or has yet to reach any device."""
+        retry = self._retries.get((user_id, tag))
+        return (user_id, tag) in self._newest or (retry is not None and not retry[1].settled)
+
     def unsent_rows(self) -> Iterator[tuple[int, int]]:
         """Yield the aggregate ID and journal row of each message that a crash would lose."""
         for job in (*self._waiting.values(), *self._sending):
