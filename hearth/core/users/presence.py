@@ -68,10 +68,10 @@ def presence_object(
 Status = Literal["online", "dnd", "idle", "invisible", "offline"]
 
 MAX_ACTIVITIES = 10
-"""Maximum activities per session."""
+"""Maximum activities of a session, and of all sessions of a user together."""
 
 MAX_ACTIVITIES_BYTES = 4096
-"""Maximum size of a session's activities as JSON: every member of its guilds receives them."""
+"""Maximum size of those activities as JSON: every member of the user's guilds receives them."""
 
 MAX_DEPTH = 8
 """Maximum nesting of an activity. Discord's own activities need 3 levels."""
@@ -225,7 +225,6 @@ def merge_presences(user_id: int, sessions: Iterable[ClientPresence]) -> Presenc
     visible = [session for session in sessions if session.put.status in _STATUS_PRIORITY]
     if not visible:
         return None
-    activities: list[dict[str, Any]] = []
     clients: dict[str, str] = {}
     for session in visible:
         put = session.put
@@ -233,20 +232,32 @@ def merge_presences(user_id: int, sessions: Iterable[ClientPresence]) -> Presenc
             clients.get(session.client, "dnd"), 2
         ):
             clients[session.client] = put.status
-        for activity in put.all_activities:
-            if activity not in activities:
-                activities.append(activity)
     statuses = {session.put.status for session in visible}
     status = "dnd" if "dnd" in statuses else min(statuses, key=_STATUS_PRIORITY.__getitem__)
     return Presence(
         user_id=user_id,
         status=status,
-        activities=msgspec.json.encode(activities) if activities else NO_ACTIVITIES,
+        activities=_merge_activities(visible),
         clients=_interned_clients(*next(iter(clients.items()))) if len(clients) == 1 else clients,
     )
 
 
 NO_ACTIVITIES = b"[]"
+
+
+def _merge_activities(sessions: Iterable[ClientPresence]) -> bytes:
+    """Return the JSON of the distinct activities, without those beyond the limits."""
+    activities: list[dict[str, Any]] = []
+    encoded = NO_ACTIVITIES
+    for session in sessions:
+        for activity in session.put.all_activities:
+            if len(activities) == MAX_ACTIVITIES or activity in activities:
+                continue
+            extended = msgspec.json.encode([*activities, activity])
+            if len(extended) <= MAX_ACTIVITIES_BYTES:
+                activities.append(activity)
+                encoded = extended
+    return encoded
 
 
 def intern_presence(presence: Presence | SharedPresence) -> SharedPresence:

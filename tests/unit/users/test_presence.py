@@ -92,3 +92,14 @@ def test_deeply_nested_activities_are_dropped() -> None:
         nested = [nested]
     reported = {"status": "dnd", "activities": [{"name": "x", "assets": nested}, CHESS]}
     assert parse_presence(reported) == PresencePut(status="dnd", activities=[CHESS])
+
+
+@pytest.mark.parametrize("name_length", [5, 300, 3000])
+def test_many_sessions_together_stay_within_the_limits(name_length: int) -> None:
+    activities = [{"name": str(number).ljust(name_length, "x")} for number in range(45)]
+    sessions = [ClientPresence("s", "web", PresencePut(activities=[each])) for each in activities]
+    presence = merge_presences(1, sessions)
+    assert presence is not None
+    merged = msgspec.json.decode(presence.activities)
+    assert len(presence.activities) <= MAX_ACTIVITIES_BYTES
+    assert merged == activities[: 1 if name_length == 3000 else MAX_ACTIVITIES]
