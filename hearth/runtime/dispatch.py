@@ -56,6 +56,7 @@ from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import LOCATION_PARAM, GuildScope, Params, Scope
 from hearth.runtime.state.activity import WRITE_METHODS
 from hearth.runtime.voice import load_voice_bots, reconcile_voice_states
+from hearth.util.fair_queue import on_behalf_of
 
 T = TypeVar("T")
 
@@ -149,6 +150,13 @@ async def dispatch_operation(
         raise
     content = RequestContent(body=body, query=query, reason=reason, uploads=uploads)
     call = _Call(runtime, operation, caller, params, aggregate_id, content)
+    with on_behalf_of(caller.user_id or params.get("address", 0), aggregate_id):
+        return await _route(call, read)
+
+
+async def _route(call: _Call, read: RequestReader | None) -> OperationResult:
+    """Run a call here, or in the leader of its aggregate."""
+    runtime, operation, aggregate_id = call.runtime, call.operation, call.aggregate_id
     if operation.any_leader:
         if runtime.is_leader:
             return await _dispatch_in_leader(call, read)

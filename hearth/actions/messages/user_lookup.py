@@ -5,7 +5,8 @@ through a message that they can read. SQL proposes users by name, and the index 
 """
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import AsyncGenerator, Sequence
+from contextlib import asynccontextmanager
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -19,6 +20,7 @@ from hearth.actions.messages.global_search import (
 )
 from hearth.actions.messages.render import decode_messages
 from hearth.actions.messages.search import is_index_behind
+from hearth.core.errors import rate_limited
 from hearth.core.messages.models import Message, display_author
 from hearth.core.messages.search.index import SearchCriteria, user_tags
 from hearth.core.messages.search.models import GlobalSearchQuery
@@ -36,6 +38,9 @@ from hearth.core.rate_limits import Rate
 from hearth.core.users.models import User, user_object
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildLeaderScope, HumanScope
+from hearth.util.fair_queue import on_behalf_of
+
+MAX_PENDING_LOOKUPS = 32
 
 CANDIDATES_PER_KIND = 250
 """The best-matching accounts, and as many imported authors, for which the index is asked."""
@@ -72,7 +77,7 @@ async def look_up_search_users(scope: HumanScope, query: UserLookupQuery) -> Use
     # A DM that somebody else created is a secret until its first message opens it.
     closed_ids = {dm.channel_id for dm in dms if not dm.open}
     listed_ids = [id for id in ids if id not in closed_ids]
-    async with runtime.search.user_lookups.turn(user_id):
+    async with _take_turn(runtime, user_id):
         participants = await metadata.match_participants(listed_ids, query.folded, USERS_PER_LOOKUP)
         others = await metadata.match_possible_authors(ids, query.folded, CANDIDATES_PER_KIND)
     others.sort(key=lambda match: match.rank)
@@ -145,7 +150,7 @@ async def _look_up_in_shard(
     index = runtime.search.index_of(journal)
     readable = SearchCriteria(homes=sorted({*homes.values()}), channels=[*homes])
     groups = [user_tags(id, mentioned=query.mentioned) for id in lookup.candidate_ids]
-    async with runtime.search.user_lookups.turn(lookup.user_id):
+    async with _take_turn(runtime, lookup.user_id):
         keys = await index.find_newest_of_each(readable, groups, USERS_PER_LOOKUP)
         if not query.mentioned:
             keys += await index.find_newest_by_webhooks(readable, WEBHOOKS_PER_SHARD)
@@ -167,3 +172,14 @@ def _webhook_authors(runtime: Runtime, messages: Sequence[Message]) -> list[User
         for message in messages
         if message.by_webhook
     ]
+
+
+@asynccontextmanager
+async def _take_turn(runtime: Runtime, user_id: int) -> AsyncGenerator[None]:
+    """Wait for the user's turn, or raise a rate limit error if the queue is too long."""
+    queue = runtime.search.user_lookups
+    with on_behalf_of(user_id):
+        if queue.is_full(MAX_PENDING_LOOKUPS):
+            raise rate_limited(1.0)
+        async with queue.turn():
+            yield

@@ -54,6 +54,7 @@ from hearth.net.rest.versions import API_PATH, downgrade_error
 from hearth.net.voice.protocol import VoiceClientInfo
 from hearth.runtime.runtime import Runtime
 from hearth.util.addresses import local_ipv4
+from hearth.util.fair_queue import on_behalf_of
 from hearth.util.hosts import has_labels
 from hearth.util.metrics import CONTENT_TYPE, Metrics
 
@@ -251,7 +252,8 @@ class HttpApp:
                 address = rate_limit_key(self.client_ip(request))
                 return await uploads.respond(self.runtime, request, address), "upload"
             if path.startswith(("/cdn/", "/media/")) and request.method in ("GET", "HEAD"):
-                return await self._files.respond(request, path.split("/", 2)[2]), "file"
+                with on_behalf_of(rate_limit_key(self.client_ip(request))):
+                    return await self._files.respond(request, path.split("/", 2)[2]), "file"
             if path.startswith(unsubscribe.PREFIX) and request.method in ("GET", "HEAD", "POST"):
                 return await unsubscribe.respond(self.runtime, request), "unsubscribe"
             if path.startswith(companion.PREFIX) and request.method in ("GET", "HEAD"):
@@ -264,7 +266,8 @@ class HttpApp:
             if request.method in ("GET", "HEAD"):
                 if self.runtime.settings.public_archive and path.startswith(_ARCHIVE_PATHS):
                     address = rate_limit_key(self.client_ip(request))
-                    return await self._serve_archive(request, address), "archive"
+                    with on_behalf_of(address):
+                        return await self._serve_archive(request, address), "archive"
                 page = await self.page(path, request)
                 if page is not None:
                     return page, name

@@ -240,17 +240,19 @@ class FileRoutes:
         # The media proxy: another size or format of the image.
         type, size, animated = requested
         form = type or _TYPES.get(content_type.removeprefix("image/"), "webp")
-        max_bytes = MAX_PREVIEW_BYTES if is_preview else None
+        make = runtime.images.make_variant
+        if is_preview:
+            make = partial(runtime.images.make_preview, max_bytes=MAX_PREVIEW_BYTES)
         try:
-            key = await runtime.images.make_variant(
-                file.blob, form, size or MAX_SIZE, animated=animated, max_bytes=max_bytes
-            )
+            key = await make(file.blob, form, size or MAX_SIZE, animated=animated)
         except InvalidImageError as error:
             caching = CACHE_REVALIDATE if is_public else "private, max-age=60"
             headers |= {"X-Preview-Error": error.cause, "Cache-Control": caching}
             return await self._serve_blob(request, runtime.blobs, file.blob, headers)
         except StorageFullError:
             return await self._serve_unresized(request, file.blob, headers)
+        if key is None:
+            return await self._serve_blob(request, runtime.blobs, file.blob, headers)
         headers["Content-Type"] = IMAGE_MIME_TYPES[form]
         return await self._serve_blob(request, runtime.images.cache, key, headers)
 

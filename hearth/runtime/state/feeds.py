@@ -21,8 +21,6 @@ class FeedState:
         self.checks: dict[int, asyncio.Task[None]] = {}
         """The running and waiting checks, by feed."""
         self.slots = asyncio.Semaphore(MAX_CONCURRENT_CHECKS)
-        self.parse_slot = asyncio.Semaphore(1)
-        """Keeps an image worker free for uploads."""
         self.busy_hosts = BoundedDict[str, float](MAX_CACHED_HOSTS)
         """The monotonic time until which each host has asked to be left alone."""
         self._host_slots = WeakValueDictionary[str, asyncio.Semaphore]()

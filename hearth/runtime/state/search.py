@@ -7,7 +7,7 @@ from msgspec import Struct, field
 
 from hearth.core.messages.search.index import IndexedAggregate, IndexProgress, SearchIndex
 from hearth.core.messages.search.shards import ShardFiles, ShardSnapshot
-from hearth.runtime.fair_queue import FairQueue
+from hearth.util.fair_queue import FairQueue
 
 
 class Shard(Struct):

@@ -1,24 +1,21 @@
-"""Runs the image worker processes and caches the variants they produce.
+"""Has the image workers process files, and caches the variants they produce.
 
-A malicious image can crash a worker, but never this process. Workers start on demand and exit after
-a minute idle. The cache is size-limited and evicts the oldest variants first.
+The cache is size-limited and evicts the oldest variants first.
 """
 
 import asyncio
 import base64
 import hashlib
-import json
 import logging
 import os
 import secrets
 import sys
 import time
-from asyncio.subprocess import DEVNULL
 from collections.abc import AsyncGenerator, AsyncIterable, AsyncIterator
-from contextlib import AbstractAsyncContextManager, asynccontextmanager, nullcontext, suppress
+from contextlib import asynccontextmanager, suppress
 from math import inf
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 import msgspec
 
@@ -37,26 +34,15 @@ from hearth.core.messages.files.media_headers import HEAD_BYTES, MediaInfo, may_
 from hearth.core.messages.files.strip_metadata import file_type
 from hearth.core.messages.previews.open_graph import PageMetadata
 from hearth.core.ports.errors import StorageError
+from hearth.core.retry import backoff_s
 from hearth.core.webhooks.feeds.models import FeedDocument
 from hearth.store.free_space import NO_SPACE_ERRNOS, disk_full_error, free_bytes, require_file_space
-from hearth.util import child_process
-from hearth.util.child_process import Process
+from hearth.store.images.processes import WorkerProcesses
+from hearth.util.fair_queue import FairQueue
 
 logger = logging.getLogger(__name__)
 
-POOL_SIZE = 2
-IDLE_TIMEOUT_S = 60.0
-
-LARGE_IMAGE_BYTES = 512 * 1024
-"""Larger images are decoded one at a time, so that their memory peaks do not add up."""
-
-REQUEST_TIMEOUT_S = 40.0
-"""Timeout for one image. Workers have a lower limit on CPU time."""
-
-BYTES_PER_S = 10_000_000
-"""Large files get one more second per this many bytes."""
-
-CACHE_VERSION = 2
+CACHE_VERSION = 3
 """Part of every cache key. Bump it when rendering changes, to invalidate all variants."""
 
 VERIFY_INTERVAL_S = 600.0
@@ -65,13 +51,25 @@ VERIFY_INTERVAL_S = 600.0
 MAX_CACHED_BANNERS = 64
 """Widget banners kept in memory, a few kilobytes each."""
 
-MAX_FAILURES, FAILURE_TTL_S = 1000, 60.0
+MAX_FAILURES = 10_000
 """Variants that failed are remembered, so that a bad image is not decoded for every reader."""
+
+FIRST_RETRY_S, LAST_RETRY_S = 600.0, 7 * 86_400.0
+"""A variant may have failed only because the machine was busy, so it is tried ever more rarely."""
 
 MAX_CONVERSIONS, CONVERSION_RETRY_S = 4, 2.0
 """Maximum running or queued conversions. Each holds its original in memory."""
 
 CHUNK_BYTES = 256 * 1024
+
+
+class _Failure(NamedTuple):
+    """Why a variant could not be made, and when to try again."""
+
+    text: str
+    cause: str
+    attempts: int
+    retry_at: float
 
 
 class ImagePool:
@@ -95,18 +93,14 @@ class ImagePool:
         self._cache_bytes = cache_bytes
         self._headroom_bytes = 0
         """Bytes that fit into the cache before it is trimmed. The first variant trims it."""
-        self._worker_slots = asyncio.Semaphore(POOL_SIZE)
-        self._large_image_lock = asyncio.Lock()
-        self._idle: list[Process] = []
+        self._workers = WorkerProcesses()
         self._pending_variants: dict[bytes, asyncio.Future[None]] = {}
         self._verified: set[bytes] = set()
         self._verified_since = time.monotonic()
         self._banners = BoundedDict[tuple[WidgetBanner, bytes | None], bytes](MAX_CACHED_BANNERS)
-        self._failures: dict[bytes, tuple[str, str]] = {}
-        self._convert_lock = asyncio.Lock()
-        self._conversion_slots = asyncio.Semaphore(MAX_CONVERSIONS)
-        self._draw_lock = asyncio.Lock()
-        self._idle_timer: asyncio.TimerHandle | None = None
+        self._failures = BoundedDict[bytes, _Failure](MAX_FAILURES)
+        self._conversions = FairQueue()
+        self._drawings = FairQueue()
         path.mkdir(mode=0o700, parents=True, exist_ok=True)
         for left in path.iterdir():
             left.unlink()
@@ -133,22 +127,14 @@ class ImagePool:
         return blob, await self.probe(blob.hash) if may_be_media(head) else None
 
     async def store_image(
-        self,
-        chunks: AsyncIterable[bytes],
-        limit: int,
-        *,
-        side: int | None = None,
-        lock: AbstractAsyncContextManager[object] | None = None,
+        self, chunks: AsyncIterable[bytes], limit: int, *, side: int | None = None
     ) -> tuple[Blob, MediaInfo]:
         async with self._temp_file() as original, self._temp_file() as small:
             await self._receive(chunks, limit, original)
-            async with lock or nullcontext():
-                if side is None:
-                    return await self._rewrite("clean", original)
-                await self._convert(
-                    "variant", original, small, type="webp", size=side, moving=False
-                )
-                return await self._rewrite("clean", small)
+            if side is None:
+                return await self._rewrite("clean", original)
+            await self._convert("variant", original, small, type="webp", size=side, moving=False)
+            return await self._rewrite("clean", small)
 
     @asynccontextmanager
     async def _temp_file(self) -> AsyncGenerator[Path]:
@@ -197,7 +183,7 @@ class ImagePool:
         self, action: str, file: Path, into: Path, **options: object
     ) -> dict[str, Any]:
         request = {"do": action, "file": str(file), "into": str(into), **options}
-        return await self._send(request, await asyncio.to_thread(os.path.getsize, file))
+        return await self._workers.send(request, await asyncio.to_thread(os.path.getsize, file))
 
     async def describe_image(self, hash: bytes) -> MediaInfo | None:
         async with self._temp_file() as unused:
@@ -214,20 +200,33 @@ class ImagePool:
             return None
 
     async def make_variant(
+        self, hash: bytes, type: OutputImageType, size: int, *, animated: bool
+    ) -> bytes:
+        return await self._make_cached(hash, type, size, animated=animated, max_bytes=None)
+
+    async def make_preview(
+        self, hash: bytes, type: OutputImageType, size: int, *, animated: bool, max_bytes: int
+    ) -> bytes | None:
+        key = await self._make_cached(hash, type, size, animated=animated, max_bytes=max_bytes)
+        # An empty entry records that the original is the better preview.
+        return key if await self._cache.size(key) else None
+
+    async def _make_cached(
         self,
         hash: bytes,
         type: OutputImageType,
         size: int,
         *,
         animated: bool,
-        max_bytes: int | None = None,
+        max_bytes: int | None,
     ) -> bytes:
         name = f"{CACHE_VERSION} {hash.hex()} {type} {size} {animated} {max_bytes}"
         key = variant_key(hashlib.sha256(name.encode()).digest(), hash)
         while (other := self._pending_variants.get(key)) is not None:
             await asyncio.wait([other])
-        if key in self._failures:
-            raise InvalidImageError(*self._failures[key])
+        failure = self._failures.get(key)
+        if failure is not None and time.monotonic() < failure.retry_at:
+            raise InvalidImageError(failure.text, failure.cause)
         self._pending_variants[key] = asyncio.get_running_loop().create_future()
         into = self._path / secrets.token_hex(16)
         try:
@@ -238,9 +237,9 @@ class ImagePool:
             await self._process_blob("variant", hash, into=str(into), **options)
             await self._store_variant(key, into)
         except InvalidImageError as error:
-            if len(self._failures) < MAX_FAILURES:
-                self._failures[key] = str(error), error.cause
-                asyncio.get_running_loop().call_later(FAILURE_TTL_S, self._failures.pop, key)
+            attempts = failure.attempts if failure else 0
+            retry_at = time.monotonic() + backoff_s(attempts, FIRST_RETRY_S, LAST_RETRY_S)
+            self._failures[key] = _Failure(str(error), error.cause, attempts + 1, retry_at)
             raise
         finally:
             self._pending_variants.pop(key).set_result(None)
@@ -279,12 +278,10 @@ class ImagePool:
     async def convert(
         self, data: bytes, type: OutputImageType, size: int, *, max_bytes: int, crop: Crop | None
     ) -> bytes:
-        if self._conversion_slots.locked():
+        if self._conversions.is_full(MAX_CONVERSIONS):
             raise rate_limited(CONVERSION_RETRY_S)
-        # One conversion at a time leaves a worker for uploads and previews.
         async with (
-            self._conversion_slots,
-            self._convert_lock,
+            self._conversions.turn(),
             self._temp_file() as original,
             self._temp_file() as result,
         ):
@@ -315,7 +312,7 @@ class ImagePool:
         key = banner, icon
         if key not in self._banners:
             # Anyone can request banners. One at a time leaves a worker free for members.
-            async with self._draw_lock:
+            async with self._drawings.turn():
                 if key not in self._banners:
                     self._banners[key] = await self._draw(banner, icon)
         return self._banners[key]
@@ -328,14 +325,14 @@ class ImagePool:
                     await self.make_variant(icon, "png", 512, animated=False)
                 )
         request = {"do": "banner", "file": file, "banner": msgspec.to_builtins(banner)}
-        return base64.b64decode((await self._send(request, 0))["png"])
+        return base64.b64decode((await self._workers.send(request, 0))["png"])
 
     async def parse_page(self, data: bytes, content_type: str, url: str) -> PageMetadata:
         file = self._path / secrets.token_hex(16)
         try:
             await asyncio.to_thread(file.write_bytes, data)
             request = {"do": "page", "file": str(file), "content_type": content_type, "url": url}
-            return msgspec.convert(await self._send(request, len(data)), PageMetadata)
+            return msgspec.convert(await self._workers.send(request, len(data)), PageMetadata)
         except OSError as error:
             raise InvalidImageError("The disk has no room for the page.") from error
         finally:
@@ -358,71 +355,12 @@ class ImagePool:
         return msgspec.msgpack.decode(encoded, type=FeedDocument)
 
     async def close(self) -> None:
-        if self._idle_timer is not None:
-            self._idle_timer.cancel()
-        idle, self._idle = self._idle, []
-        for worker in idle:
-            await child_process.stop(worker)
+        await self._workers.close()
 
     async def _process_blob(self, action: str, hash: bytes, **options: object) -> dict[str, Any]:
         """Have a worker process a blob. Raises `InvalidImageError` on failure."""
         request = {"do": action, "file": await self._blobs.local_path(hash), **options}
-        return await self._send(request, await self._blobs.size(hash) or 0)
-
-    async def _send(self, request: dict[str, Any], size: int) -> dict[str, Any]:
-        """Send a worker a request for a file of `size` bytes, and return its response."""
-        timeout_s = REQUEST_TIMEOUT_S + size / BYTES_PER_S
-        is_large = size > LARGE_IMAGE_BYTES and request["do"] in ("clean", "variant", "convert")
-        async with self._large_image_lock if is_large else nullcontext(), self._worker_slots:
-            worker = await self._take_worker()
-            assert worker.stdin is not None
-            assert worker.stdout is not None
-            try:
-                worker.stdin.write(json.dumps(request).encode() + b"\n")
-                await worker.stdin.drain()
-                line = await asyncio.wait_for(worker.stdout.readline(), timeout_s)
-                response: dict[str, Any] = json.loads(line)
-            except (TimeoutError, ConnectionError, ValueError) as error:
-                await child_process.stop(worker)
-                logger.warning(
-                    "image worker failed; restart Hearth if it was just updated code=%s reason=%s",
-                    worker.returncode,
-                    type(error).__name__,
-                )
-                raise InvalidImageError("The image needs too much memory or time.") from None
-            except BaseException:
-                child_process.kill(worker)
-                raise
-            self._idle.append(worker)
-            self._reset_idle_timer()
-        if "bad" in response:
-            raise InvalidImageError(response["bad"], response["cause"])
-        return response
-
-    async def _take_worker(self) -> Process:
-        """Return a running worker. The OOM killer takes idle ones before the server."""
-        while self._idle:
-            worker = self._idle.pop()
-            if worker.stdin is not None and not worker.stdin.is_closing():
-                return worker
-            await child_process.stop(worker)
-        return await _start_worker()
-
-    def _reset_idle_timer(self) -> None:
-        if self._idle_timer is not None:
-            self._idle_timer.cancel()
-        self._idle_timer = asyncio.get_running_loop().call_later(IDLE_TIMEOUT_S, self._stop_idle)
-
-    def _stop_idle(self) -> None:
-        idle, self._idle = self._idle, []
-        for worker in idle:
-            # A worker exits when its stdin is closed.
-            assert worker.stdin is not None
-            worker.stdin.close()
-
-
-async def _start_worker() -> Process:
-    return await child_process.start_module("hearth.store.images.worker", stderr=DEVNULL)
+        return await self._workers.send(request, await self._blobs.size(hash) or 0)
 
 
 async def _digest(key: bytes, chunks: AsyncIterable[bytes]) -> bytes:

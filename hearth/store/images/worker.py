@@ -13,6 +13,7 @@ import os
 import resource
 import signal
 import sys
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -42,6 +43,7 @@ from hearth.core.messages.files.media_headers import (
 from hearth.core.messages.files.strip_metadata import file_type, strip, stripped_parts
 from hearth.core.messages.files.thumbhash import MAX_SIDE, thumbhash
 from hearth.core.messages.previews.open_graph import parse_page
+from hearth.store.images import animations, lanes
 from hearth.store.images.colors import read_code_points, to_rgb
 from hearth.store.images.downscale import decode_photo
 from hearth.util.memory import load_malloc_trim
@@ -74,6 +76,15 @@ REDUCED_QUALITY = 65
 
 MIN_SIDE = 32
 """Never downscale below this many pixels to meet a byte limit."""
+
+MIN_FRAME_BYTES_PER_PIXEL = 0.05
+"""An animation with fewer bytes per pixel of its preview, such as a screen recording, gets none."""
+
+MAX_UNSCALED_PIXELS = 16_000_000
+"""A larger original never stands in for its preview, because readers would have to decode it."""
+
+MIN_PREVIEW_BYTES = 10_000
+"""A preview that must be made is never squeezed below this to be smaller than its original."""
 
 COLOR_HEADER_BYTES = 1 << 16
 """AVIF and HEIC files name their color space within this many bytes."""
@@ -109,7 +120,8 @@ def main() -> None:
     for line in sys.stdin:
         request = json.loads(line)
         _set_limits(request)
-        sys.stdout.write(json.dumps(handle_request(request)) + "\n")
+        response = _try_quickly(request) if request.get("quick") else handle_request(request)
+        sys.stdout.write(json.dumps(response) + "\n")
         sys.stdout.flush()
         trim()
 
@@ -131,6 +143,38 @@ def _set_limit(kind: int, limit: int) -> None:
     if soft != resource.RLIM_INFINITY:
         limit = min(limit, soft)
     resource.setrlimit(kind, (limit, hard))
+
+
+def _try_quickly(request: dict[str, Any]) -> dict[str, Any]:
+    """Handle a request, or return the `lane` in which it may take longer."""
+    try:
+        with lanes.quick_budget("long"):
+            lane = _classify(request)
+        with lanes.quick_budget(lane):
+            return handle_request(request)
+    except lanes.TooSlow as slow:
+        return {"lane": slow.lane}
+
+
+def _classify(request: dict[str, Any]) -> lanes.SlowLane:
+    """Raise `TooSlow` if a request is plainly slow. Else return its lane if it turns out to be."""
+    action, size = request["do"], os.path.getsize(request["file"])
+    if action in ("clean", "variant", "convert", "icon"):
+        try:
+            kind, image = _open(request["file"])
+            with image:
+                is_animation = kind not in _STILL_TYPES and getattr(image, "is_animated", False)
+                return lanes.classify_image(
+                    image,
+                    size=size,
+                    side=request.get("size", MAX_SIDE),
+                    is_animation=is_animation and request.get("moving", True),
+                )
+        except Exception:  # noqa: BLE001 - handling the request gives the reason
+            return "long"
+    if action == "feed" and size > lanes.MAX_QUICK_DOCUMENT_BYTES:
+        raise lanes.TooSlow("long")
+    return "long"
 
 
 def handle_request(request: dict[str, Any]) -> dict[str, Any]:
@@ -350,34 +394,78 @@ def _render_icon(request: dict[str, Any]) -> dict[str, Any]:
 
 
 def _render_variant(request: dict[str, Any]) -> dict[str, Any]:
-    """Write the image in another format or size."""
+    """Write the image in another format or size.
+
+    A preview is a variant with `max_bytes`. It is left empty if the original serves as well.
+    """
     source_type, image = _open(request["file"])
     kind: OutputImageType = request["type"]
-    size: int = request["size"]
-    crop = msgspec.convert(request["crop"], Crop) if request.get("crop") else None
     can_animate = request["moving"] and kind in ("gif", "webp") and source_type not in _STILL_TYPES
     count = getattr(image, "n_frames", 1) if can_animate else 1
     _check_frames(image, count)
+    max_bytes: int | None = request.get("max_bytes")
+    if request["do"] == "variant" and max_bytes:
+        data = _encode_preview(request, source_type, image, count)
+    else:
+        data = _encode_variant(request, source_type, image, count, max_bytes)
+    Path(request["into"]).write_bytes(data)
+    return {}
+
+
+def _encode_preview(
+    request: dict[str, Any], source_type: InputImageType, image: Image.Image, count: int
+) -> bytes:
+    """Return a preview that is smaller than its original, or nothing to show the original."""
+    original_bytes, pixels = os.path.getsize(request["file"]), image.width * image.height
+    stops_moving = count == 1 and source_type != "jpeg" and getattr(image, "is_animated", False)
+    can_show_original = (
+        source_type in ("png", "jpeg", "gif", "webp")
+        and pixels <= MAX_UNSCALED_PIXELS
+        and not stops_moving
+    )
+    if count > 1:
+        preview_pixels = pixels * min(1, request["size"] / max(image.size)) ** 2
+        is_compact = original_bytes / count < MIN_FRAME_BYTES_PER_PIXEL * preview_pixels
+        if is_compact and can_show_original:
+            return b""
+        max_bytes = None  # The limit is meant for one frame, and would ruin an animation.
+    else:
+        max_bytes = min(request["max_bytes"], max(original_bytes, MIN_PREVIEW_BYTES))
+    data = _encode_variant(request, source_type, image, count, max_bytes)
+    return b"" if can_show_original and len(data) >= original_bytes else data
+
+
+def _encode_variant(
+    request: dict[str, Any],
+    source_type: InputImageType,
+    image: Image.Image,
+    count: int,
+    max_bytes: int | None,
+) -> bytes:
+    """Encode `count` frames of the image as requested. This closes `image`."""
+    kind: OutputImageType = request["type"]
+    size: int = request["size"]
+    crop = msgspec.convert(request["crop"], Crop) if request.get("crop") else None
     if source_type in _STILL_TYPES:
         # Twice the size hides the rounding of a crop's edges.
         side = 2 * size / max(min(crop.width, crop.height), 1 / max(image.size)) if crop else size
         image = decode_photo(image, request["file"], math.ceil(side))
 
-    frames: list[Image.Image] = []
-    for frame in ImageSequence.Iterator(image) if count > 1 else [image]:
-        upright = frame.copy() if count > 1 else frame
-        ImageOps.exif_transpose(upright, in_place=True)
-        small = _shrink(_crop(upright, crop) if crop else upright, size, keep_gamut=kind != "gif")
-        if count > 1:
-            small.info["duration"] = int(frame.info.get("duration", 100))
-            small.info["loop"] = int(image.info.get("loop", 0))
-        frames.append(small)
-    image.close()  # The encoder needs the memory.
-    # The limit of a preview is meant for one frame, and would ruin an animation.
-    is_limited = count == 1 or request["do"] == "convert"
-    max_bytes = request.get("max_bytes") if is_limited else None
-    Path(request["into"]).write_bytes(_encode_within(frames, kind, max_bytes or sys.maxsize))
-    return {}
+    def iter_frames() -> Iterator[Image.Image]:
+        for frame in ImageSequence.Iterator(image) if count > 1 else [image]:
+            upright = frame.copy() if count > 1 else frame
+            ImageOps.exif_transpose(upright, in_place=True)
+            cropped = _crop(upright, crop) if crop else upright
+            small = _shrink(cropped, size, keep_gamut=kind != "gif")
+            if count > 1:
+                small.info["duration"] = int(frame.info.get("duration", 100))
+                small.info["loop"] = int(image.info.get("loop", 0))
+            yield small
+        image.close()  # The encoder needs the memory.
+
+    if count > 1 and kind == "webp" and max_bytes is None:
+        return strip(kind, animations.encode_webp(iter_frames(), count, WEBP_QUALITY))
+    return _encode_within(list(iter_frames()), kind, max_bytes or sys.maxsize)
 
 
 def _crop(image: Image.Image, crop: Crop) -> Image.Image:

@@ -9,9 +9,10 @@ from hearth.actions.messages.consumers import search
 from hearth.actions.messages.search import clear_search_index
 from hearth.core.errors import ApiError
 from hearth.core.imports.foreign import ForeignUser
-from hearth.runtime import fair_queue, rpc
+from hearth.runtime import rpc
 from hearth.store.metadata.queries import user_lookup as queries
 from hearth.store.search import fts
+from hearth.util.fair_queue import on_behalf_of
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
 from tests.support.actions.imported_guild import EVE, GUS, ImportedGuild, single_process
 from tests.support.actions.messages import say
@@ -132,10 +133,11 @@ async def test_a_closed_dm_names_only_its_authors(app: AppHarness) -> None:
 async def test_a_full_queue_rejects_lookups(
     app: AppHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(fair_queue, "MAX_PENDING_USERS", 1)
-    async with app.leader.search.user_lookups.turn(BOB):
-        with pytest.raises(ApiError):
-            await look_up(app, ANN, "bob")
+    monkeypatch.setattr("hearth.actions.messages.user_lookup.MAX_PENDING_LOOKUPS", 1)
+    with on_behalf_of(ANN):
+        async with app.leader.search.user_lookups.turn():
+            with pytest.raises(ApiError):
+                await look_up(app, ANN, "bob")
     assert await names(app, ANN, "bob") == ["bob"]
 
 

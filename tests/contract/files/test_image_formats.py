@@ -101,7 +101,8 @@ async def test_hdr_white_is_not_gray(rig: Rig) -> None:
 
 async def test_a_noisy_preview_fits_its_limit(rig: Rig) -> None:
     blob = await put(rig.blobs, noise(512, 384))
-    key = await rig.pool.make_variant(blob, "webp", 512, animated=True, max_bytes=40_000)
+    key = await rig.pool.make_preview(blob, "webp", 512, animated=True, max_bytes=40_000)
+    assert key is not None
     assert 15_000 < len(await read(rig.cache, key)) <= 40_000
 
 

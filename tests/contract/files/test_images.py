@@ -18,7 +18,7 @@ from hearth.core.messages.files.blobs import BlobNotFoundError
 from hearth.core.messages.files.image_processor import InvalidImageError
 from hearth.core.messages.files.media_headers import MediaInfo
 from hearth.store.files.disk import DiskBlobStore
-from hearth.store.images import pool
+from hearth.store.images import processes
 from hearth.store.images.pool import ImagePool
 from tests.support.contract.blobs import FakeWallClock, pieces, put, read
 from tests.support.contract.images import Rig, png
@@ -203,14 +203,14 @@ async def test_the_length_of_audio_and_video_is_read(
     rig: Rig, data: bytes, media: MediaInfo | None
 ) -> None:
     assert await rig.pool.probe(await put(rig.blobs, data)) == media
-    assert len(rig.pool._idle) == 1, "nothing broken ends a worker"
+    assert len(rig.idle_workers) == 1, "nothing broken ends a worker"
 
 
 async def test_audio_that_takes_too_long_to_read_has_no_length(
     rig: Rig, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     hash = await put(rig.blobs, audio_video.wav())
-    monkeypatch.setattr(pool, "REQUEST_TIMEOUT_S", 0.0)
+    monkeypatch.setattr(processes, "REQUEST_TIMEOUT_S", 0.0)
     assert await rig.pool.probe(hash) is None
 
 
@@ -223,15 +223,15 @@ async def test_a_crashed_process_affects_only_one_image(
     rig: Rig, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     await rig.clean(still())
-    rig.pool._idle[0].kill()
-    await rig.pool._idle[0].wait()
+    rig.idle_workers[0].kill()
+    await rig.idle_workers[0].wait()
     assert (await rig.clean(still()))[1].width == 40  # It was idle, so no image is to blame.
-    rig.pool._idle[0].stdout.feed_data(b"cut off\n")
+    rig.idle_workers[0].stdout.feed_data(b"cut off\n")
     with pytest.raises(InvalidImageError, match="memory or time"):
         await rig.clean(still())
     assert (await rig.clean(still()))[1].width == 40
-    monkeypatch.setattr(pool, "REQUEST_TIMEOUT_S", 0.0)
-    os.kill(rig.pool._idle[0].pid, signal.SIGSTOP)  # Otherwise, it could beat even this timeout.
+    monkeypatch.setattr(processes, "REQUEST_TIMEOUT_S", 0.0)
+    os.kill(rig.idle_workers[0].pid, signal.SIGSTOP)  # Otherwise, it could beat even this timeout.
     with pytest.raises(InvalidImageError, match="memory or time"):
         await rig.clean(still())
 
@@ -239,7 +239,7 @@ async def test_a_crashed_process_affects_only_one_image(
 async def test_memory_and_time_are_limited(rig: Rig) -> None:
     data = still()
     await rig.clean(data)
-    limits = Path(f"/proc/{rig.pool._idle[0].pid}/limits").read_text()  # noqa: ASYNC240
+    limits = Path(f"/proc/{rig.idle_workers[0].pid}/limits").read_text()  # noqa: ASYNC240
     found = {line[:26].strip(): line[26:46].strip() for line in limits.splitlines()}
     assert int(found["Max address space"]) == (1536 << 20) + len(data)
     assert int(found["Max file size"]) == (256 << 20) + len(data)
@@ -278,7 +278,7 @@ async def test_simultaneous_requests_create_one_variant(rig: Rig) -> None:
     hash = await put(rig.blobs, still("png", 400, 200))
     wanted = [rig.pool.make_variant(hash, "webp", 32, animated=False) for _ in range(10)]
     assert len(set(await asyncio.gather(*wanted))) == 1
-    assert len(rig.pool._idle) == 1
+    assert len(rig.idle_workers) == 1
 
 
 async def test_a_damaged_variant_is_made_again(rig: Rig, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -321,7 +321,7 @@ async def test_the_cache_is_limited(tmp_path: Path) -> None:
 
 async def test_idle_workers_end(rig: Rig) -> None:
     await rig.clean(still())
-    worker = rig.pool._idle[0]
+    worker = rig.idle_workers[0]
     assert worker.returncode is None
-    rig.pool._stop_idle()
+    rig.pool._workers._stop_idle()
     assert await asyncio.wait_for(worker.wait(), 10) == 0

@@ -1,6 +1,5 @@
 """Large photos are decoded in bounded memory, and look the same as when decoded whole."""
 
-import asyncio
 import os
 import random
 import re
@@ -14,7 +13,6 @@ from hearth.core.messages.files.image_conversion import Crop
 from hearth.core.messages.files.image_processor import InvalidImageError
 from hearth.store.images.downscale import decode_photo
 from hearth.store.images.heic_tiles import iter_strips
-from hearth.store.images.pool import LARGE_IMAGE_BYTES
 from tests.support.contract.blobs import put, read
 from tests.support.contract.images import Rig
 from tests.support.samples.images import SECRET, decode_image, noise
@@ -32,7 +30,7 @@ async def rig(tmp_path: Path) -> AsyncIterator[Rig]:
 
 
 def peak_bytes(rig: Rig) -> int:
-    (worker,) = rig.pool._idle
+    (worker,) = rig.idle_workers
     status = Path(f"/proc/{worker.pid}/status").read_text()
     return int(re.findall(r"VmHWM:\s+(\d+)", status)[0]) * 1024
 
@@ -108,11 +106,4 @@ async def test_workers_yield_a_single_core(rig: Rig) -> None:
         await rig.clean(noise(8, 8))
     finally:
         os.sched_setaffinity(0, cores)
-    assert os.getpriority(os.PRIO_PROCESS, rig.pool._idle[0].pid) == min(19, os.nice(0) + 5)
-
-
-async def test_large_images_are_decoded_one_at_a_time(rig: Rig) -> None:
-    data = noise(600, 400)
-    assert len(data) > LARGE_IMAGE_BYTES
-    await asyncio.gather(rig.clean(data), rig.clean(data))
-    assert len(rig.pool._idle) == 1
+    assert os.getpriority(os.PRIO_PROCESS, rig.idle_workers[0].pid) == min(19, os.nice(0) + 5)

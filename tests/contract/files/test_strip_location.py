@@ -16,7 +16,7 @@ from hearth.actions.messages.files.attachments import receive_upload
 from hearth.core.errors import ApiError
 from hearth.core.messages.files.strip_metadata import FileType, file_type, may_have_location, strip
 from hearth.server.bootstrap import open_runtime
-from hearth.store.images import pool
+from hearth.store.images import processes
 from tests.support.contract.blobs import config_of, pieces
 from tests.support.fakes.s3 import fake_s3
 from tests.support.paths import ROOT
@@ -167,7 +167,7 @@ async def test_no_original_reaches_the_bucket(samples, tmp_path, monkeypatch):
         await runtime.images.store_image(pieces(photo), len(photo), side=16)
         with pytest.raises(ApiError):
             await store_image(runtime, "avatar", data_uri(photo[:300]), sender_id=1)
-        monkeypatch.setattr(pool, "REQUEST_TIMEOUT_S", -1)  # The worker fails.
+        monkeypatch.setattr(processes, "REQUEST_TIMEOUT_S", -1)  # The worker fails.
         with pytest.raises(ApiError):
             await receive_upload(runtime, None, "file", "a.jpg", None, pieces(photo))
         assert [HERE in item for item in s3.written] == [False] * (len(samples) + 2)

@@ -17,6 +17,10 @@ class Rig:
         self.drafts = path / "drafts"
         self.pool = ImagePool(self.blobs, self.cache, self.drafts)
 
+    @property
+    def idle_workers(self):
+        return self.pool._workers._idle
+
     async def clean(self, data: bytes):
         return await self.pool.store_image(pieces(data), len(data))
 

@@ -1,27 +1,126 @@
-"""One user's backlog delays another user by at most one task."""
+"""People and communities take turns, and nobody's backlog takes every slot."""
 
 import asyncio
+import random
+import threading
+from collections import Counter
 
 import pytest
 
-from hearth.core.errors import ApiError
-from hearth.runtime import fair_queue
+from hearth.util.fair_queue import FairQueue, on_behalf_of
 
 
-async def test_users_take_turns_and_long_queues_are_rejected(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
-    monkeypatch.setattr(fair_queue, "MAX_PENDING_USERS", 2)
-    monkeypatch.setattr(fair_queue, "MAX_PENDING_PER_USER", 3)
-    queue, steps = fair_queue.FairQueue(), list[int]()
+class Visitors:
+    """Tasks that each hold a slot until the test lets them go."""
 
-    async def work(user_id: int) -> None:
-        async with queue.turn(user_id):
-            steps.append(user_id)
+    def __init__(self, queue):
+        self.queue = queue
+        self.inside = []
+        self.tasks = []
+
+    async def send(self, *requesters):
+        for requester in requesters:
+            with on_behalf_of(*requester):
+                self.tasks.append(asyncio.create_task(self._visit(requester)))
+        await self.settle()
+
+    async def _visit(self, requester):
+        async with self.queue.turn():
+            visit = requester, asyncio.Event()
+            self.inside.append(visit)
+            try:
+                await visit[1].wait()
+            finally:
+                self.inside.remove(visit)
+
+    async def settle(self):
+        for _ in range(6):
             await asyncio.sleep(0)
-            steps.append(-user_id)
 
-    results = await asyncio.gather(*map(work, [1, 1, 1, 1, 2, 3]), return_exceptions=True)
-    assert [at for at, result in enumerate(results) if isinstance(result, ApiError)] == [3, 5]
-    await work(3)
-    assert steps == [1, -1, 2, -2, 1, -1, 1, -1, 3, -3]
+    async def finish_one(self):
+        requester, done = self.inside[0]
+        done.set()
+        await self.settle()
+        return requester
+
+    async def finish_all(self):
+        order = []
+        while self.inside:
+            order.append(await self.finish_one())
+        assert all(task.done() for task in self.tasks)
+        return order
+
+
+async def test_a_backlog_delays_others_by_one_task():
+    visitors = Visitors(FairQueue())
+    await visitors.send(*[("ann",)] * 3, ("bob",), ("cat",))
+    assert await visitors.finish_all() == [("ann",), ("bob",), ("cat",), ("ann",), ("ann",)]
+
+
+async def test_many_communities_give_a_person_no_more_turns():
+    visitors = Visitors(FairQueue())
+    await visitors.send(("ann", 1), ("ann", 2), ("ann", 3), ("bob", 4))
+    assert (await visitors.finish_all())[1] == ("bob", 4)
+
+
+async def test_many_members_give_a_community_no_more_turns():
+    visitors = Visitors(FairQueue())
+    await visitors.send(("ann", 1), ("bob", 1), ("cat", 1), ("dan", 2))
+    assert (await visitors.finish_all())[1] == ("dan", 2)
+
+
+async def test_members_of_one_community_take_turns():
+    visitors = Visitors(FairQueue())
+    await visitors.send(*[("ann", 1)] * 3, ("bob", 1))
+    assert (await visitors.finish_all())[1] == ("bob", 1)
+
+
+@pytest.mark.parametrize("seed", range(20))
+async def test_shares_hold_and_no_slot_is_lost_to_cancellations(seed):
+    rng = random.Random(seed)
+    queue = FairQueue(4, per_person=2, per_community=3)
+    visitors = Visitors(queue)
+    for _ in range(60):
+        await visitors.send((rng.choice("abc"), rng.choice([1, 1, 2])))
+        if visitors.inside and rng.random() < 0.4:
+            visitors.inside[0][1].set()
+        # A cancellation can meet a task before, at and after the moment of its turn.
+        for _ in range(rng.randrange(4)):
+            await asyncio.sleep(0)
+        if rng.random() < 0.4:
+            rng.choice(visitors.tasks).cancel()
+        await visitors.settle()
+        held = Counter(key for requester, _ in visitors.inside for key in requester)
+        assert len(visitors.inside) <= 4
+        assert all(count <= (2 if isinstance(key, str) else 3) for key, count in held.items())
+    await visitors.finish_all()
+    await visitors.send(("a", 1), ("b", 2), ("c", 3), ("d", 4))
+    assert len(visitors.inside) == 4
+    await visitors.finish_all()
+    assert not queue.is_full(1)
+
+
+async def test_a_full_queue_refuses_those_who_fill_it_first():
+    visitors = Visitors(FairQueue())
+
+    def is_refused(person):
+        with on_behalf_of(person):
+            return visitors.queue.is_full(2)
+
+    await visitors.send(("ann",), ("ann",))
+    assert (is_refused("ann"), is_refused("bob")) == (True, False)
+    await visitors.send(("bob",), ("cat",))
+    assert is_refused("dan")
+    await visitors.finish_all()
+
+
+async def test_a_thread_keeps_its_slot_after_its_caller_gives_up():
+    queue, release = FairQueue(), threading.Event()
+    visitors = Visitors(queue)
+    caller = asyncio.create_task(queue.run(release.wait))
+    await visitors.settle()
+    caller.cancel()
+    await visitors.settle()
+    assert queue.is_full(1)
+    release.set()
+    assert await queue.run(lambda: "next") == "next"

@@ -49,6 +49,7 @@ from hearth.runtime.dispatch import (
 )
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import MessageScope, PublicScope, SystemUserScope, UserScope
+from hearth.util.fair_queue import on_behalf_of
 
 _LOGIN_PURPOSE = "upload login"
 
@@ -196,9 +197,10 @@ async def receive_announced(
         await require_writable(runtime, await require_pending_upload(runtime, upload.name))
 
     payer_id = None if is_charged else upload.user_id
-    return await receive_upload(
-        runtime, payer_id, "file", upload.filename, None, chunks, upload.size, check
-    )
+    with on_behalf_of(upload.user_id):
+        return await receive_upload(
+            runtime, payer_id, "file", upload.filename, None, chunks, upload.size, check
+        )
 
 
 def upload_reader(

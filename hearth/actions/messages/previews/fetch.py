@@ -1,6 +1,5 @@
 """Fetches a linked page, and stores its image and video."""
 
-import asyncio
 import logging
 import re
 from collections.abc import AsyncIterator, Awaitable
@@ -33,6 +32,7 @@ from hearth.core.messages.previews.ports import (
 )
 from hearth.core.ports.errors import StorageError
 from hearth.runtime.runtime import Runtime
+from hearth.util.fair_queue import FairQueue
 
 logger = logging.getLogger(__name__)
 
@@ -76,14 +76,16 @@ class PreviewFetcher:
     def __init__(self, runtime: Runtime, web: WebFetcher) -> None:
         self._runtime = runtime
         self._web = web
-        self._fetch_slots = asyncio.Semaphore(MAX_CONCURRENT_FETCHES)
-        self._decode_slot = asyncio.Semaphore(1)
-        """Keeps an image worker free for user uploads."""
+        self._fetches = FairQueue(
+            MAX_CONCURRENT_FETCHES,
+            per_person=MAX_CONCURRENT_FETCHES // 2,
+            per_community=MAX_CONCURRENT_FETCHES * 3 // 4,
+        )
 
     async def fetch(self, url: str) -> LinkPreview | None:
         """Return a page's preview, or None if it has nothing to show."""
         try:
-            async with self._fetch_slots:
+            async with self._fetches.turn():
                 return await self._fetch_page(url)
         except _FETCH_ERRORS as failure:
             logger.debug("link preview skipped reason=%s", type(failure).__name__)
@@ -120,14 +122,12 @@ class PreviewFetcher:
             if kind not in _HTML_TYPES or is_cookie_wall:
                 return PageMetadata()
             data = await _read_page(response.chunks)
-        async with self._decode_slot:
-            return await self._runtime.images.parse_page(data, response.content_type, response.url)
+        return await self._runtime.images.parse_page(data, response.content_type, response.url)
 
     async def _add_oembed(self, page: PageMetadata, url: str) -> PageMetadata:
         async with self._web.get(url) as response:
             data = await _read_page(response.chunks)
-        async with self._decode_slot:
-            oembed = await self._runtime.images.parse_page(data, OEMBED_TYPE, response.url)
+        oembed = await self._runtime.images.parse_page(data, OEMBED_TYPE, response.url)
         return replace(page, **{name: value for name, value in asdict(oembed).items() if value})
 
     async def _page_preview(self, url: str, page: PageMetadata) -> LinkPreview | None:
@@ -195,7 +195,7 @@ class PreviewFetcher:
         """Store an image without its metadata. `small` reduces it to the size that is shown."""
         side = MAX_IMAGE_SIDE if small else None
         blob, content = await self._runtime.images.store_image(
-            chunks, MAX_IMAGE_DOWNLOAD_BYTES, side=side, lock=self._decode_slot
+            chunks, MAX_IMAGE_DOWNLOAD_BYTES, side=side
         )
         return self._build_attachment(blob, content)
 

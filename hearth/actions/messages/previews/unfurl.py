@@ -7,6 +7,7 @@ effort: they are not retried after a failure or a crash.
 import asyncio
 import logging
 import re
+from collections import Counter
 from contextlib import suppress
 from urllib.parse import urldefrag, urlsplit
 
@@ -41,10 +42,11 @@ from hearth.core.ports.errors import StorageError
 from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import ChannelScope
+from hearth.util.fair_queue import on_behalf_of
 
 logger = logging.getLogger(__name__)
 
-MAX_PENDING_MESSAGES = 100
+MAX_PENDING_MESSAGES, MAX_PENDING_PER_AUTHOR = 400, 100
 """Per node. Messages beyond this backlog get no previews."""
 
 CACHE_TTL_S, FAILURE_TTL_S = 1800.0, 120.0
@@ -80,8 +82,8 @@ class LinkUnfurler:
     def __init__(self, runtime: Runtime, reader: PreviewFetcher) -> None:
         self._runtime = runtime
         self._reader = reader
-        self.pending = 0
-        """Messages whose links are being read."""
+        self.pending = Counter[int]()
+        """Messages whose links are being read, by author."""
         self._cache = BoundedDict[str, tuple[float, asyncio.Task[LinkPreview | None]]](
             MAX_CACHED_PAGES
         )
@@ -91,21 +93,25 @@ class LinkUnfurler:
         """Start fetching a message's missing previews and embed images in the background."""
         urls = [url for url in missing_previews(message) if not self._is_internal_url(url)]
         image_urls = [url for url in missing_images(message) if not self._is_internal_url(url)]
-        if not (urls or image_urls) or self._is_full() or not self._can_embed(aggregate, message):
+        if not (urls or image_urls) or self._is_full(message.author_id):
             return
-        self.pending += 1
+        if not self._can_embed(aggregate, message):
+            return
+        self.pending[message.author_id] += 1
         work = self._unfurl(aggregate, message, urls, image_urls)
-        self._runtime.tasks.start(work, name=f"previews-{message.id}")
+        with on_behalf_of(message.author_id, aggregate.id):
+            self._runtime.tasks.start(work, name=f"previews-{message.id}")
 
     async def fetch_image(self, url: str, author_id: int) -> bytes | None:
         """Return the blob hash of the image at a URL, or None. Used for webhook avatars."""
-        if url_problem(url, LINK_SCHEMES) or self._is_internal_url(url) or self._is_full():
+        if url_problem(url, LINK_SCHEMES) or self._is_internal_url(url) or self._is_full(author_id):
             return None
         preview = await self._get_preview(url, author_id)
         return None if preview is None or preview.picture is None else preview.picture.blob
 
-    def _is_full(self) -> bool:
-        return self.pending >= MAX_PENDING_MESSAGES
+    def _is_full(self, author_id: int) -> bool:
+        has_backlog = self.pending[author_id] >= MAX_PENDING_PER_AUTHOR
+        return has_backlog or self.pending.total() >= MAX_PENDING_MESSAGES
 
     def _is_internal_url(self, url: str) -> bool:
         """Return whether a link points into Hearth. The client renders these itself."""
@@ -153,7 +159,7 @@ class LinkUnfurler:
             if previews or images:
                 await self._attach_previews(message, previews, images)
         finally:
-            self.pending -= 1
+            self.pending -= Counter([message.author_id])
 
     async def _fits_storage_quota(
         self, aggregate: Aggregate, message: Message, files: list[Attachment]

@@ -4,7 +4,6 @@ A hash takes tens of milliseconds and 64 MiB, so hashing runs in a small thread 
 is full, these functions raise 429.
 """
 
-import asyncio
 import base64
 import secrets
 from collections.abc import Callable
@@ -20,6 +19,7 @@ from hearth.core.users.auth.models import (
     normalize_password,
 )
 from hearth.core.users.models import Credential
+from hearth.util.fair_queue import FairQueue
 
 if TYPE_CHECKING:
     from argon2 import PasswordHasher
@@ -28,7 +28,10 @@ T = TypeVar("T")
 
 MAX_PENDING_HASHES = 64
 
-_hash_executor = ThreadPoolExecutor(max_workers=2, thread_name_prefix="argon2")
+HASH_THREADS = 2
+
+_hash_executor = ThreadPoolExecutor(HASH_THREADS, thread_name_prefix="argon2")
+_hash_queue = FairQueue(HASH_THREADS)
 
 
 def _random_base64(count: int) -> str:
@@ -95,17 +98,7 @@ def _verify(password_hash: str, password: str) -> bool:
         return False
 
 
-class _HashQueue:
-    """Counts the hashes that are queued or running."""
-
-    pending = 0
-
-
 async def _run_hasher(work: Callable[[], T]) -> T:
-    if _HashQueue.pending >= MAX_PENDING_HASHES:
+    if _hash_queue.is_full(MAX_PENDING_HASHES):
         raise rate_limited(1.0)
-    _HashQueue.pending += 1
-    try:
-        return await asyncio.get_running_loop().run_in_executor(_hash_executor, work)
-    finally:
-        _HashQueue.pending -= 1
+    return await _hash_queue.run(work, _hash_executor)

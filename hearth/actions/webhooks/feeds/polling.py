@@ -26,6 +26,7 @@ from hearth.core.webhooks.feeds.urls import host_of
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.moderation.paused import WEBHOOK_PAUSED_REASON
 from hearth.runtime.runtime import Runtime
+from hearth.util.fair_queue import on_behalf_of
 
 logger = logging.getLogger(__name__)
 
@@ -80,7 +81,8 @@ async def _check_in_turn(runtime: Runtime, feed_id: int, guild_id: int, url: str
         try:
             feed = await runtime.metadata.get_feed(feed_id)
             if feed is not None and runtime.feeds.web is not None:
-                await runtime.write([await _check(runtime, feed)])
+                with on_behalf_of(community=guild_id):
+                    await runtime.write([await _check(runtime, feed)])
         except (ApiError, StorageError) as error:
             logger.warning("feed delayed id=%d reason=%s", feed_id, failure_reason(error))
 

@@ -132,9 +132,8 @@ async def _fetch(runtime: Runtime, feed: Feed, url: str) -> Reading:
         return after, None
     private_url = "" if feed.is_public else url
     try:
-        async with runtime.feeds.parse_slot:
-            parse = runtime.images.parse_feed
-            return after, await parse(data, response.content_type, response.url, private_url)
+        parse = runtime.images.parse_feed
+        return after, await parse(data, response.content_type, response.url, private_url)
     except InvalidImageError:
         raise FeedError("too_complex") from None
 

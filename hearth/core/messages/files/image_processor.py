@@ -1,7 +1,6 @@
 """The interface for processing untrusted images, audio, video and web pages."""
 
 from collections.abc import AsyncIterable
-from contextlib import AbstractAsyncContextManager
 from typing import Literal, Protocol
 
 from msgspec import Struct
@@ -79,16 +78,11 @@ class MediaProcessor(Protocol):
         ...
 
     async def store_image(
-        self,
-        chunks: AsyncIterable[bytes],
-        limit: int,
-        *,
-        side: int | None = None,
-        lock: AbstractAsyncContextManager[object] | None = None,
+        self, chunks: AsyncIterable[bytes], limit: int, *, side: int | None = None
     ) -> tuple[Blob, MediaInfo]:
         """Store an image without metadata but its orientation, or raise `InvalidImageError`.
 
-        With `side`, it becomes a still WebP of at most that size. `lock` is held while decoding.
+        With `side`, it becomes a still WebP of at most that size.
         """
         ...
 
@@ -101,19 +95,21 @@ class MediaProcessor(Protocol):
         ...
 
     async def make_variant(
-        self,
-        hash: bytes,
-        type: OutputImageType,
-        size: int,
-        *,
-        animated: bool,
-        max_bytes: int | None = None,
+        self, hash: bytes, type: OutputImageType, size: int, *, animated: bool
     ) -> bytes:
         """Make an image in another format, its longer side at most `size`; return its cache key.
 
-        It is animated only with `animated`, and if the format allows it. A still image loses
-        quality and size until it fits `max_bytes`. Raises `InvalidImageError`, `BlobNotFoundError`,
-        `StorageError`.
+        It is animated only with `animated`, and if the format allows it. Raises
+        `InvalidImageError`, `BlobNotFoundError`, `StorageError`.
+        """
+        ...
+
+    async def make_preview(
+        self, hash: bytes, type: OutputImageType, size: int, *, animated: bool, max_bytes: int
+    ) -> bytes | None:
+        """Like `make_variant`, but return None if readers are better off with the original.
+
+        A still image loses quality and size until it fits `max_bytes`.
         """
         ...
 

@@ -1,0 +1,42 @@
+"""Encodes an animation frame by frame, so that its length does not decide the memory."""
+
+import io
+from collections.abc import Iterator
+
+from PIL import Image
+
+
+class _FrameStream(Image.Image):
+    """Hands Pillow's encoder one frame after another. It would keep a list of all in memory."""
+
+    def __init__(self, frames: Iterator[Image.Image], count: int, durations: list[int]) -> None:
+        super().__init__()
+        self.n_frames = count
+        self._frames = frames
+        self._durations = durations
+
+    def seek(self, frame: int) -> None:
+        current = next(self._frames)
+        self.im, self._mode, self._size = current.im, current.mode, current.size
+        self._durations.append(current.info["duration"])
+
+
+def encode_webp(frames: Iterator[Image.Image], count: int, quality: int) -> bytes:
+    """Encode `count` frames, each with its duration and loop count in `info`."""
+    first = next(frames)
+    durations: list[int] = [first.info["duration"]]
+    output = io.BytesIO()
+    first.save(
+        output,
+        "WEBP",
+        save_all=True,
+        append_images=[_FrameStream(frames, count - 1, durations)],
+        duration=durations,
+        loop=first.info["loop"],
+        icc_profile=first.info.get("icc_profile"),
+        quality=quality,
+        method=2,
+        # Key frames only help seeking. Without them, a frame holds just what has changed.
+        kmax=0,
+    )
+    return output.getvalue()

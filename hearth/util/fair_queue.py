@@ -1,0 +1,159 @@
+"""The one way to wait for shared workers: people and communities take turns.
+
+A request names whom it works for once, with `on_behalf_of`. Every queue that it meets then knows.
+"""
+
+import asyncio
+from collections import deque
+from collections.abc import AsyncGenerator, Callable, Generator, Hashable
+from concurrent.futures import Executor
+from contextlib import asynccontextmanager, contextmanager
+from contextvars import ContextVar
+from dataclasses import dataclass
+from itertools import count
+from typing import TypeVar
+
+T = TypeVar("T")
+
+Requester = tuple[Hashable, ...]
+"""Whom work is charged to: a user or an address, and then the community if there is one."""
+
+_SERVER: Requester = ("server",)
+
+_requester = ContextVar[Requester]("requester", default=_SERVER)
+
+
+@contextmanager
+def on_behalf_of(person: int | str = 0, community: int = 0) -> Generator[None]:
+    """Charge the block's work to a user or an address, and to a community.
+
+    Without either, the work stays charged as before.
+    """
+    keys = tuple(key for key in dict.fromkeys((person, community)) if key)
+    token = _requester.set(keys or _requester.get())
+    try:
+        yield
+    finally:
+        _requester.reset(token)
+
+
+@dataclass(slots=True)
+class _Usage:
+    """What one person or community has in a queue."""
+
+    served_at: int
+    """When it arrived, or last took or left a slot."""
+    pending: int = 0
+    """Its tasks that wait or run."""
+    running: int = 0
+
+
+class FairQueue:
+    """A semaphore whose next slot goes to whoever has gone without one the longest.
+
+    So one backlog delays others by at most one task. Where a task can take long, limit the slots
+    `per_person` and `per_community`, and the rest stay free for others. Work that has only a
+    community counts it as the person.
+    """
+
+    def __init__(
+        self, slots: int = 1, *, per_person: int | None = None, per_community: int | None = None
+    ) -> None:
+        self._free_slots = slots
+        self._shares = per_person or slots, per_community or slots
+        self._usage: dict[Hashable, _Usage] = {}
+        self._waiters: dict[Requester, deque[asyncio.Future[None]]] = {}
+        self._pending = 0
+        self._ticks = count()
+
+    def is_full(self, limit: int) -> bool:
+        """Return whether to refuse the current requester, because `limit` tasks wait or run.
+
+        Somebody who has no task here gets twice the room, so one backlog locks nobody else out.
+        """
+        is_newcomer = _requester.get()[0] not in self._usage
+        return self._pending >= (2 * limit if is_newcomer else limit)
+
+    @asynccontextmanager
+    async def turn(self) -> AsyncGenerator[None]:
+        """Hold a slot for the block."""
+        requester = await self._acquire()
+        try:
+            yield
+        finally:
+            self._release(requester)
+
+    async def run(self, work: Callable[[], T], executor: Executor | None = None) -> T:
+        """Run `work` in a thread. The queue thus limits how much of a thread pool it takes."""
+        requester = await self._acquire()
+        try:
+            result = asyncio.get_running_loop().run_in_executor(executor, work)
+        except BaseException:
+            self._release(requester)
+            raise
+        # A thread can't be canceled, so it keeps its slot even if its caller gives up.
+        result.add_done_callback(lambda _: self._release(requester))
+        return await asyncio.shield(result)
+
+    async def _acquire(self) -> Requester:
+        requester = _requester.get()
+        self._pending += 1
+        for key in requester:
+            self._usage.setdefault(key, _Usage(served_at=next(self._ticks))).pending += 1
+        granted = asyncio.get_running_loop().create_future()
+        self._waiters.setdefault(requester, deque()).append(granted)
+        self._grant_slots()
+        try:
+            # The shield tells a task that was canceled before its turn from one canceled after.
+            await asyncio.shield(granted)
+        except asyncio.CancelledError:
+            if granted.done():
+                self._release(requester)
+            else:
+                self._remove_waiter(requester, granted)
+                self._forget(requester)
+            raise
+        return requester
+
+    def _grant_slots(self) -> None:
+        while self._free_slots:
+            eligible = filter(self._is_within_share, self._waiters)
+            requester = min(eligible, key=self._rank, default=None)
+            if requester is None:
+                return
+            granted = self._waiters[requester][0]
+            self._remove_waiter(requester, granted)
+            self._count_running(requester, 1)
+            granted.set_result(None)
+
+    def _is_within_share(self, requester: Requester) -> bool:
+        shares = zip(requester, self._shares, strict=False)
+        return all(self._usage[key].running < share for key, share in shares)
+
+    def _rank(self, requester: Requester) -> list[int]:
+        """Rank by the latest turn of the person or their community, and then by the other's."""
+        return sorted((self._usage[key].served_at for key in requester), reverse=True)
+
+    def _remove_waiter(self, requester: Requester, waiter: asyncio.Future[None]) -> None:
+        self._waiters[requester].remove(waiter)
+        if not self._waiters[requester]:
+            del self._waiters[requester]
+
+    def _count_running(self, requester: Requester, change: int) -> None:
+        self._free_slots -= change
+        tick = next(self._ticks)
+        for key in requester:
+            self._usage[key].running += change
+            self._usage[key].served_at = tick
+
+    def _release(self, requester: Requester) -> None:
+        self._count_running(requester, -1)
+        self._forget(requester)
+        self._grant_slots()
+
+    def _forget(self, requester: Requester) -> None:
+        self._pending -= 1
+        for key in requester:
+            self._usage[key].pending -= 1
+            if not self._usage[key].pending:
+                del self._usage[key]
