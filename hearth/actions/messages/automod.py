@@ -1,10 +1,11 @@
 """Automod screening for all posts, edits and names.
 
-Rules fail open: one that raises is skipped and reported to the moderators.
+Text that a rule can't finish checking is refused. Only a rule that doesn't compile is skipped, and
+reported to the moderators: no member can cause that, and it would silence everybody.
 """
 
-import asyncio
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from functools import partial
 
 from msgspec.structs import replace
 
@@ -17,7 +18,8 @@ from hearth.core.errors import MESSAGE_BLOCKED, TITLE_BLOCKED, ApiError, ErrorSp
 from hearth.core.guilds.channels import Channel, ChannelType
 from hearth.core.guilds.members import Hold, Member
 from hearth.core.messages.models import Message
-from hearth.core.moderation.automod.keywords import AutomodMatch
+from hearth.core.moderation.automod.budget import MAX_INLINE_STEPS, Budget, BudgetExceededError
+from hearth.core.moderation.automod.keywords import AutomodMatch, KeywordMatcher
 from hearth.core.moderation.automod.models import QUARANTINED, ActionType, AutomodRule, Trigger
 from hearth.core.moderation.automod.rules import (
     KEYWORD_TRIGGERS,
@@ -32,12 +34,10 @@ from hearth.core.moderation.automod.spam import AutomodPost, find_invite_codes
 from hearth.core.moderation.automod.submission import Submission
 from hearth.core.text.message_parts import message_parts
 from hearth.runtime.scopes import ChannelScope, GuildScope
+from hearth.runtime.state.automod import automod_threads
 
 MAX_INLINE_PARSE_LENGTH = 8000
 """Longer messages are parsed in a thread. Embed URLs alone can total 120,000 characters."""
-
-SLOW_MATCH_S = 0.02
-"""After a match this slow, the guild's matching moves to a thread for a minute."""
 
 
 async def screen_message(
@@ -85,7 +85,11 @@ async def _screen(
     edit: bool,
 ) -> Sequence[Violation]:
     """Return a submission's violations. If one blocks it, run all actions and raise."""
-    violations = await _find_violations(scope, channel, submission, edit=edit)
+    try:
+        violations = await _find_violations(scope, channel, submission, edit=edit)
+    except BudgetExceededError:
+        text = "AutoMod can't finish checking this text. Shorten it, and try again."
+        raise ApiError(error, {"message": text}) from None
     for violation in violations:
         if (block := violation.rule.find_action(ActionType.BLOCK_MESSAGE)) is not None:
             await execute_actions(
@@ -113,25 +117,18 @@ async def _find_violations(
     if not submission.parts or member is None or scope.caller.kind != "user":
         return []
     if sum(len(part.text) for part in submission.parts) > MAX_INLINE_PARSE_LENGTH:
-        await asyncio.to_thread(lambda: submission.variants)
+        await automod_threads.run(lambda: submission.variants)
     violations: list[Violation] = []
+    inline_budget = Budget(MAX_INLINE_STEPS)
     for rule in scope.snapshot.automod_rules.values():
         if not rule.enabled or rule.trigger_type == Trigger.MEMBER_PROFILE:
             continue
+        applies = partial(_rule_applies, scope, channel, member, rule)
         match = None
-        try:
-            if rule.trigger_type in KEYWORD_TRIGGERS:
-                # Check exemptions last, because almost no text matches.
-                found = await _find_words(scope, rule, submission)
-                match = (
-                    found
-                    if found is not None and _rule_applies(scope, channel, member, rule)
-                    else None
-                )
-            elif _rule_applies(scope, channel, member, rule):
-                match = await _find_spam(scope, channel, member, rule, submission, edit=edit)
-        except Exception as error:  # noqa: BLE001 - whatever fails, the text goes through
-            await report_rule_error(scope, rule, error)
+        if rule.trigger_type in KEYWORD_TRIGGERS:
+            match = await _find_words(scope, rule, submission, inline_budget, applies)
+        elif applies():
+            match = await _find_spam(scope, channel, member, rule, submission, edit=edit)
         if match is not None:
             violations.append(Violation(rule, match, submission.text))
     return violations
@@ -169,19 +166,31 @@ async def _find_spam(
 
 
 async def _find_words(
-    scope: GuildScope, rule: AutomodRule, submission: Submission
+    scope: GuildScope,
+    rule: AutomodRule,
+    submission: Submission,
+    inline_budget: Budget,
+    applies: Callable[[], bool],
 ) -> AutomodMatch | None:
-    state, clock = scope.aggregate.automod, scope.runtime.clock
-    words = await state.matcher(rule)
-    started_at = clock.now()
-    if started_at < state.slow_until:
-        match = await asyncio.to_thread(words.find, submission)
-    else:
-        match = words.find(submission)
-    # Linear time can still be long, and one guild's patterns must not delay all others.
-    if clock.now() - started_at > SLOW_MATCH_S:
-        state.slow_until = started_at + 60
-    return match
+    """Match on the event loop while that is cheap, and else start over in a thread."""
+    matcher = await _load_matcher(scope, rule)
+    if matcher is None:
+        return None
+    try:
+        match = matcher.find(submission, inline_budget)
+    except BudgetExceededError:
+        return await automod_threads.run(partial(matcher.find, submission)) if applies() else None
+    # Check exemptions last, because almost no text matches.
+    return match if match is not None and applies() else None
+
+
+async def _load_matcher(scope: GuildScope, rule: AutomodRule) -> KeywordMatcher | None:
+    """Return a rule's matcher, or report that it doesn't compile."""
+    try:
+        return await scope.aggregate.automod.matcher(rule)
+    except RuntimeError as error:
+        await report_rule_error(scope, rule, error)
+        return None
 
 
 async def has_external_invite(scope: GuildScope, submission: Submission) -> bool:
@@ -216,13 +225,8 @@ async def find_profile_violation(
     for rule in scope.snapshot.automod_rules.values() if rules is None else rules:
         if not rule.enabled or rule.trigger_type != Trigger.MEMBER_PROFILE:
             continue
-        try:
-            violation = match_profile(
-                rule, await scope.aggregate.automod.matcher(rule), member, user
-            )
-        except Exception as error:  # noqa: BLE001 - whatever fails, the member stays free
-            await report_rule_error(scope, rule, error)
-            continue
+        matcher = await _load_matcher(scope, rule)
+        violation = matcher and match_profile(rule, matcher, member, user)
         if violation is not None and not is_exempt(rule, member):
             return (
                 violation

@@ -1,7 +1,7 @@
 """Dry runs of automod rules, which show what a rule would match without side effects."""
 
-import asyncio
 from collections.abc import Sequence
+from functools import partial
 from heapq import heapify, heappop, heappush
 
 from hearth.actions.messages.automod import has_external_invite
@@ -12,7 +12,8 @@ from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.member_table import copy_members
 from hearth.core.guilds.members import Member
 from hearth.core.messages.models import USER_MESSAGE_TYPES, Message
-from hearth.core.moderation.automod.keywords import KeywordMatcher
+from hearth.core.moderation.automod.budget import BudgetExceededError
+from hearth.core.moderation.automod.keywords import AutomodMatch, KeywordMatcher
 from hearth.core.moderation.automod.models import (
     AutomodDryRunObject,
     AutomodRule,
@@ -37,6 +38,7 @@ from hearth.core.rate_limits import Rate
 from hearth.core.text.message_parts import message_parts
 from hearth.core.users.models import User, user_object
 from hearth.runtime.scopes import GuildScope
+from hearth.runtime.state.automod import automod_threads
 
 SAMPLE_SIZE = 1000
 """Number of messages that a dry run reads."""
@@ -102,15 +104,20 @@ async def _scan_messages(
         posts.append((message, post))
         await scope.runtime.load.yield_if_due()
 
-    def match_all() -> list[tuple[Message, Violation]]:
-        detector = SpamDetector()
-        return [
-            (message, Violation(rule, match, post.submission.text))
-            for message, post in posts
-            if (match := match_post(rule, matcher, detector, post)) is not None
-        ]
+    detector = SpamDetector()
 
-    violations = await asyncio.to_thread(match_all)
+    def match(post: AutomodPost) -> AutomodMatch | None:
+        try:
+            return match_post(rule, matcher, detector, post)
+        except BudgetExceededError:
+            return AutomodMatch()  # The rule would refuse this message too.
+
+    violations: list[tuple[Message, Violation]] = []
+    # One turn for each message lets the community's own messages go in between.
+    for message, post in posts:
+        found = await automod_threads.run(partial(match, post))
+        if found is not None:
+            violations.append((message, Violation(rule, found, post.submission.text)))
     result = [
         _serialize_violation(violation, scope.aggregate.user(message.author_id), message)
         for message, violation in violations[::-1][:MAX_LISTED_MATCHES]
@@ -168,7 +175,7 @@ async def _scan_names(
 
     violations = [
         (member, violation)
-        for member, violation in await asyncio.to_thread(match_all)
+        for member, violation in await automod_threads.run(match_all)
         if not is_exempt(rule, member)
         and is_subject_to_automod(snapshot, member, scope.aggregate.user(member.user_id), wall_ms)
     ]

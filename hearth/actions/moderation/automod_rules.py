@@ -1,6 +1,5 @@
 """Automod rules: read, create, change and delete (Discord reference, "Auto moderation")."""
 
-import asyncio
 from collections.abc import Iterator, Sequence
 from typing import Any
 
@@ -38,6 +37,7 @@ from hearth.core.rate_limits import Rate
 from hearth.core.validation import FormProblem
 from hearth.runtime.refetch import refetch
 from hearth.runtime.scopes import AuditDraft, GuildScope
+from hearth.runtime.state.automod import automod_threads
 
 RULES_PATH = "/guilds/{guild_id}/auto-moderation/rules"
 RULE_PATH = RULES_PATH + "/{rule_id}"
@@ -232,13 +232,27 @@ async def compile_matcher(
                 all_problems.append(((*path, index), "AUTO_MODERATION_INVALID_REGEX", str(error)))
         if all_problems:
             raise invalid_form(*all_problems)
-        try:
-            return KeywordMatcher(rule)
-        except load_re2().error:
-            text = "These patterns are too large together. Use lower counts, or a second rule."
-            raise invalid_form((path, "AUTO_MODERATION_INVALID_REGEX", text)) from None
+        return _build_within_budget(rule)
 
-    return await asyncio.to_thread(build)
+    return await automod_threads.run(build)
+
+
+def _build_within_budget(rule: AutomodRule) -> KeywordMatcher:
+    """Build the matcher of a rule with valid patterns, unless a message could keep it too busy."""
+    try:
+        matcher = KeywordMatcher(rule)
+    except load_re2().error:
+        matcher = None
+    if matcher is None or matcher.has_costly_patterns:
+        text = "These patterns are too large together. Use lower counts, or a second rule."
+        path = ("trigger_metadata", "regex_patterns")
+        raise invalid_form((path, "AUTO_MODERATION_INVALID_REGEX", text))
+    for field in ("keyword_filter", "allow_list"):
+        keyword = matcher.find_costly_keyword(allowed=field == "allow_list")
+        if keyword is not None:
+            text = f"Too many entries overlap in {keyword}. Keep the shortest, and end it with *."
+            raise invalid_form((("trigger_metadata", field), "AUTO_MODERATION_TOO_SLOW", text))
+    return matcher
 
 
 # Commits

@@ -1,10 +1,15 @@
 """One guild's in-memory automod state, held by the leader."""
 
 import asyncio
+from functools import partial
 
 from hearth.core.moderation.automod.keywords import KeywordMatcher
 from hearth.core.moderation.automod.models import AutomodRule
 from hearth.core.moderation.automod.spam import SpamDetector
+from hearth.util.fair_queue import FairQueue
+
+automod_threads = FairQueue(2, per_person=1, per_community=1)
+"""Compiles rules, and matches whatever is too much for the event loop."""
 
 
 class AutomodState:
@@ -12,8 +17,6 @@ class AutomodState:
 
     def __init__(self) -> None:
         self.recent = SpamDetector()
-        self.slow_until = 0.0
-        """Until this time, texts are matched in a thread, because matching was slow."""
         self.error_reported_at: dict[int, float] = {}
         """When moderators were last notified of a failure, by rule."""
         self._compiled: dict[int, tuple[AutomodRule, KeywordMatcher | str]] = {}
@@ -28,7 +31,7 @@ class AutomodState:
                 if compiled is None or compiled[0] is not rule:
                     compiled = self._compiled[rule.id] = (
                         rule,
-                        await asyncio.to_thread(_compile, rule),
+                        await automod_threads.run(partial(_compile, rule)),
                     )
         if isinstance(compiled[1], str):
             raise RuntimeError(compiled[1])

@@ -271,7 +271,7 @@ async def test_a_newcomer_with_a_blocked_name_is_held_at_once(app: AppHarness) -
     assert (await app.snapshot()).members[CAT].holds == Hold.AUTOMOD
 
 
-async def test_a_fault_lets_the_message_through_and_tells_the_moderators(app: AppHarness) -> None:
+async def test_a_rule_that_does_not_compile_is_skipped_and_reported(app: AppHarness) -> None:
     at = await rule(app)
     await rule(app, name="Dogs", trigger_metadata={"keyword_filter": ["dog"]})
     # A pattern that another version of the library has accepted.

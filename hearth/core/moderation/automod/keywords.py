@@ -1,7 +1,7 @@
 """Matches a rule's keywords and patterns against text.
 
 One RE2 pass finds the entries that occur at all. Only those are then checked for word boundaries
-and against the allow list.
+and against the allow list. All work is paid from a `Budget`.
 """
 
 import re
@@ -11,7 +11,15 @@ from itertools import accumulate, islice
 from typing import Any
 
 from msgspec import Struct
+from msgspec.structs import replace
 
+from hearth.core.moderation.automod.budget import (
+    LONGEST_MESSAGE,
+    MAX_STEPS_PER_PASS,
+    OCCURRENCE_STEPS,
+    Budget,
+    find_densest,
+)
 from hearth.core.moderation.automod.models import AutomodRule
 from hearth.core.moderation.automod.normalization import (
     fold_case,
@@ -21,6 +29,7 @@ from hearth.core.moderation.automod.normalization import (
 from hearth.core.moderation.automod.patterns import (
     MAX_PATTERN_MEMORY_BYTES,
     compile_pattern,
+    count_positions,
     load_re2,
     re2_options,
 )
@@ -59,11 +68,12 @@ class _Keyword(Struct, frozen=True, gc=False):
     capitals: str = ""
     """The exact spelling, if these letters count only in capitals, as "SS" for "ß" does."""
 
-    def spans(self, text: str, key: str) -> Iterator[Span]:
+    def spans(self, text: str, key: str, budget: Budget) -> Iterator[Span]:
         """Yield the keyword's spans in `text`, whose lowercase form is `key`."""
         letters = self.letters
         start = key.find(letters)
         while start >= 0:
+            budget.spend(OCCURRENCE_STEPS)
             end = start + len(letters)
             if (
                 (not self.starts_word or is_word_boundary(key, start, letters, end=False))
@@ -92,7 +102,11 @@ def _parse_keywords(entries: Iterable[str]) -> list[_Keyword]:
                 for capitals, key in spellings.items()
                 if key != letters
             )
-    return keywords
+    # Spellings that differ only in case would each check the same occurrences again.
+    distinct: dict[_Keyword, _Keyword] = {}
+    for keyword in keywords:
+        distinct.setdefault(replace(keyword, written=""), keyword)
+    return list(distinct.values())
 
 
 def _compile_set(texts: Sequence[str], options: Any) -> Any:
@@ -129,54 +143,74 @@ class KeywordMatcher:
         max_bytes = MAX_PATTERN_MEMORY_BYTES + 200 * len("".join(letters).encode())
         self._any_keyword = _compile_set(letters, re2_options(max_bytes, literal=True))
         self._patterns = [(pattern, compile_pattern(pattern)) for pattern in rule.patterns]
+        self._positions = [count_positions(pattern) for pattern in rule.patterns]
         sources = [compiled.pattern for _, compiled in self._patterns]
         self._any_pattern = _compile_set(
             sources, re2_options(MAX_PATTERN_MEMORY_BYTES * (2 * len(sources) + 1))
         )
 
-    def find(self, submission: Submission) -> AutomodMatch | None:
-        """Return the first match in what a member wrote."""
+    @property
+    def has_costly_patterns(self) -> bool:
+        """Whether the patterns together could exceed the budget on a long message."""
+        return sum(self._positions) * LONGEST_MESSAGE > MAX_STEPS_PER_PASS
+
+    def find_costly_keyword(self, *, allowed: bool) -> str | None:
+        """Return a keyword, or an `allowed` word, whose repetition would exceed the budget."""
+        keywords = self._allowed if allowed else self._keywords
+        steps, letters = find_densest(keyword.letters for keyword in keywords)
+        return letters if steps > MAX_STEPS_PER_PASS else None
+
+    def find(self, submission: Submission, budget: Budget | None = None) -> AutomodMatch | None:
+        """Return the first match in what a member wrote. Raises `BudgetExceededError`."""
+        budget = budget or Budget()
         for variant in submission.variants:
-            if match := self._match_keywords(variant) or self._match_patterns(variant):
+            match = self._match_keywords(variant, budget) or self._match_patterns(variant, budget)
+            if match is not None:
                 return match
         return None
 
-    def _match_keywords(self, variant: TextVariant) -> AutomodMatch | None:
+    def _match_keywords(self, variant: TextVariant, budget: Budget) -> AutomodMatch | None:
         text, key = variant.spaced, variant.key
         allowed: list[Span] | None = None
+        budget.spend(len(key))
         for index in _match_set(self._any_keyword, key):
             keyword = self._keywords[index]
             if variant.source and not _targets_markup(keyword.letters, keyword.letters):
                 continue
-            for start, end in keyword.spans(text, key):
-                allowed = self._allowed_spans(text) if allowed is None else allowed
+            for start, end in keyword.spans(text, key, budget):
+                allowed = self._allowed_spans(text, budget) if allowed is None else allowed
                 if not _is_covered(allowed, start, end):
                     content = text[start:end]
                     folded = variant.folded or content not in " ".join(variant.text.split())
                     return AutomodMatch(keyword=keyword.written, content=content, folded=folded)
+        budget.spend(len(self._invisible))
         for entry, content in self._invisible.items():
             if content in variant.text:
                 return AutomodMatch(keyword=entry, content=content)
         return None
 
-    def _match_patterns(self, variant: TextVariant) -> AutomodMatch | None:
+    def _match_patterns(self, variant: TextVariant, budget: Budget) -> AutomodMatch | None:
         text = variant.text
-        for index in _match_set(self._any_pattern, text):
+        budget.spend(len(text) * sum(self._positions))
+        indexes = _match_set(self._any_pattern, text)
+        allowed = self._allowed_spans(text, budget) if indexes else []
+        for index in indexes:
             pattern, compiled = self._patterns[index]
-            allowed = self._allowed_spans(text)
             spans = _iter_matches(compiled, text, trim=r"\b" in pattern)
             for number, (start, end) in enumerate(islice(spans, MAX_ALLOWED_MATCHES + 1)):
                 content = text[start:end]
-                if variant.source and not _targets_markup(pattern, content):
-                    continue
-                if number == MAX_ALLOWED_MATCHES or not _is_covered(allowed, start, end):
+                is_intended = not variant.source or _targets_markup(pattern, content)
+                is_excused = number < MAX_ALLOWED_MATCHES and _is_covered(allowed, start, end)
+                if is_intended and not is_excused:
                     return AutomodMatch(keyword=pattern, content=content, folded=variant.folded)
+                # The next search can read all the rest.
+                budget.spend((len(text) - end) * self._positions[index])
         return None
 
-    def _allowed_spans(self, text: str) -> list[Span]:
+    def _allowed_spans(self, text: str, budget: Budget) -> list[Span]:
         """Return where allowed words start, in order, each with the furthest end so far."""
         key = fold_case(text)
-        spans = sorted(span for keyword in self._allowed for span in keyword.spans(text, key))
+        spans = sorted(span for word in self._allowed for span in word.spans(text, key, budget))
         return [*accumulate(spans, lambda last, span: (span[0], max(last[1], span[1])))]
 
 

@@ -50,6 +50,14 @@ class _Token(Struct):
     position: int
     source: str
     text: str
+    in_class: bool = False
+
+    @property
+    def count(self) -> int | None:
+        """The upper bound of a counted repetition, such as the 30 of `{2,30}`."""
+        if not (self.is_quantifier and self.source[0] == "{"):
+            return None
+        return max(int(bound or 0) for bound in self.source[1:-1].split(","))
 
     @property
     def opens_group(self) -> bool:
@@ -103,7 +111,7 @@ def _tokenize(pattern: str) -> list[_Token]:
         text = (_CLASS_REWRITES if opened else _REWRITES).get(source, source)
         if source[:2] in (r"\u", r"\U") and len(source) > 2:
             text = rf"\x{{{source[2:].strip('{}')}}}"
-        tokens.append(_Token(offset + 1, source, text))
+        tokens.append(_Token(offset + 1, source, text, in_class=bool(opened)))
         if opened and source == "]":
             opened = 0
         elif not opened and source[0] == "[":
@@ -162,14 +170,33 @@ def _check_counts(tokens: Sequence[_Token]) -> None:
         elif token.source == ")":
             last = sums.pop()
             sums[-1] += last
-        elif token.is_quantifier and token.source[0] == "{":
-            count = max(int(bound or 0) for bound in token.source[1:-1].split(","))
-            sums[-1] += max(last, 1) * count - last
+        elif token.count is not None:
+            sums[-1] += max(last, 1) * token.count - last
             if sum(sums) > MAX_REPEATS:
                 reason = f"the counts add up to more than {MAX_REPEATS}. Use + or a lower count."
                 raise PatternError(token.position, reason)
         else:
             last = 0
+
+
+def count_positions(pattern: str) -> int:
+    """Return how many characters and classes a valid pattern has once its counts are written out.
+
+    At worst, RE2 tries all of them at every character of a text.
+    """
+    sums, last = [0], 0
+    for token in _tokenize(pattern):
+        if token.opens_group:
+            sums.append(0)
+        elif token.source == ")":
+            last = sums.pop()
+            sums[-1] += last
+        elif token.count is not None:
+            sums[-1] += last * (max(token.count, 1) - 1)
+        elif not token.in_class and token.source not in ("|", "*", "+", "?"):
+            last = 1
+            sums[-1] += 1
+    return sums[0]
 
 
 def _rewrite_boundaries(tokens: list[_Token]) -> None:

@@ -1,0 +1,70 @@
+"""A costly rule can't be saved, and no message passes because a budget has run out."""
+
+import pytest
+from msgspec.structs import replace
+
+from hearth.core.errors import INVALID_FORM, MESSAGE_BLOCKED, ApiError
+from hearth.core.moderation.automod.keywords import KeywordMatcher
+from tests.support.actions.app import ANN, BOB, GUILD, TEXT
+from tests.support.actions.automod import ALERT, CATS, rule
+
+OVERLAPPING = ["a" * length for length in range(20, 60)]
+
+
+async def say(app, who, text):
+    app.clock.seconds += 1.5
+    return await app.call("create_message", who, {"content": text}, channel_id=TEXT)
+
+
+@pytest.mark.parametrize(
+    ("field", "entries"),
+    [
+        ("keyword_filter", OVERLAPPING),
+        ("allow_list", OVERLAPPING),
+        ("regex_patterns", [f"a.{{{490 + number}}}c" for number in range(10)]),
+    ],
+)
+async def test_a_costly_rule_is_refused(app, field, entries):
+    body = {**CATS, "trigger_metadata": {"keyword_filter": ["cat"], field: entries}}
+    with pytest.raises(ApiError) as caught:
+        await app.call("create_auto_moderation_rule", ANN, body, guild_id=GUILD)
+    assert caught.value.error is INVALID_FORM
+    assert list(caught.value.body["errors"]["trigger_metadata"]) == [field]
+
+
+async def test_a_long_match_gets_its_verdict_from_a_thread(app):
+    await rule(app, trigger_metadata={"keyword_filter": ["aa"]})
+    await say(app, BOB, "a" * 1900)
+    text = "a" * 1900 + " aa"
+    with pytest.raises(ApiError) as caught:
+        await say(app, BOB, text)
+    assert caught.value.body["automod"]["matched_content"] == "aa"
+    await say(app, ANN, text)
+
+
+async def test_an_exhausted_budget_refuses_the_message_of_those_whom_the_rule_covers(app):
+    at = await rule(app, actions=[ALERT])
+    # A rule that an earlier version has accepted.
+    keywords = tuple(start + word for word in OVERLAPPING for start in ("", "*"))
+    costly = replace((await app.snapshot()).automod_rules[at["rule_id"]], keywords=keywords)
+    app.leader.publish(await app.leader.load_aggregate(GUILD), [costly])
+    text = "b" + "a" * 1990 + "b"
+    with pytest.raises(ApiError) as caught:
+        await say(app, BOB, text)
+    assert caught.value.error is MESSAGE_BLOCKED
+    assert "Shorten it" in caught.value.body["message"]
+    await say(app, BOB, "hello")
+    await say(app, ANN, text)
+    await app.call("delete_auto_moderation_rule", ANN, **at)
+
+
+async def test_a_text_that_breaks_the_matcher_is_not_posted(app, monkeypatch):
+    await rule(app)
+
+    def fail(*args):
+        raise IndexError
+
+    monkeypatch.setattr(KeywordMatcher, "find", fail)
+    with pytest.raises((IndexError, ApiError)):
+        await say(app, BOB, "hello")
+    assert await app.call("list_messages", ANN, channel_id=TEXT) == []
