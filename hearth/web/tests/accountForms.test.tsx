@@ -47,6 +47,7 @@ test("an invite can grant temporary membership", async () => {
   const bodies = serve(`${TEXT}/invites`, { code: "abc" });
   render(() => <InvitePeople channelId={TEXT} onClose={() => {}} />);
   fireEvent.click(screen.getByRole("switch", { hidden: true }));
+  fireEvent.click(screen.getByRole("button", { name: "Create link", hidden: true }));
   await expect.poll(() => bodies, PATIENT).toMatchObject([{ temporary: false }, { temporary: true }]);
 });
 

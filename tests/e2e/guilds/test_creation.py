@@ -100,6 +100,7 @@ async def test_the_invite_and_the_welcome_channel_show_what_holds(
     held: asyncio.Queue[Route] = asyncio.Queue()
     await page.route("**/channels/*/invites", held.put)
     await dialog.get_by_label("Max uses").select_option("1")
+    await dialog.get_by_role("button", name="Create link").click()
     for name in ("Share", "Copy link"):
         await expect(dialog.get_by_role("button", name=name)).to_be_disabled()
     await expect(dialog.get_by_role("textbox", name="Link")).to_have_value("")

@@ -4,6 +4,7 @@ import { texts } from "./index.ts";
 export const invites = texts("invites", {
   invite: "Invite",
   inviteFriend: "Invite {name}",
+  create: "Create link",
   sent: "Sent",
   sentTo: "Sent to {name}",
   temporary: "Grant temporary membership",

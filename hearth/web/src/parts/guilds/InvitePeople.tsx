@@ -1,5 +1,6 @@
 // Creates an invite, to scan, share or copy.
-import { createSignal, type JSX, Show } from "solid-js";
+import { createMemo, createSignal, type JSX, Show } from "solid-js";
+import { loaded } from "../../ui/loaded.ts";
 import { createResource, createBackgroundResource } from "../../ui/loading/resource.ts";
 import { createInvite } from "../../actions/guilds/guilds.ts";
 import { registration } from "../../actions/users/session.ts";
@@ -37,8 +38,12 @@ export function InvitePeople(props: { channelId: Id; onClose: () => void }): JSX
   const [roleIds, setRoleIds] = createSignal<Id[]>([]);
   const [temporary, setTemporary] = createSignal(false);
   const [file, setFile] = createSignal<File>();
-  const [invite] = createResource(
-    () => ({ max_age: Number(age()), max_uses: Number(uses()), role_ids: roleIds(), temporary: temporary(), list: file() }),
+  const chosen = createMemo(() => ({ max_age: Number(age()), max_uses: Number(uses()), role_ids: roleIds(), temporary: temporary(), list: file() }));
+  // Only the first link is made unasked. One at every change would leave invites with half of the limits behind.
+  const [requested, setRequested] = createSignal(chosen());
+  const isOutdated = () => chosen() !== requested();
+  const [invite, { refetch }] = createResource(
+    requested,
     async ({ list, ...options }) => {
       const made = list ? createTargetedInvite(props.channelId, options, list) : createInvite(props.channelId, options);
       const [{ code }, authority] = await Promise.all([made, ownAuthority()]);
@@ -57,20 +62,26 @@ export function InvitePeople(props: { channelId: Id; onClose: () => void }): JSX
     return !world || (resolve(world, newcomer, channel() ?? null, 0) & P.VIEW_CHANNEL) !== 0n;
   };
   // The earlier link has other limits than the fields show, so nobody may pass it on.
-  const shown = () => (invite.error || invite.loading ? undefined : invite.latest);
+  const shown = () => (isOutdated() || invite.loading ? undefined : loaded(invite));
   const link = () => shown()?.link ?? "";
+  const mustCreate = () => isOutdated() || Boolean(invite.error);
+  const submit = () => {
+    if (isOutdated()) setRequested(chosen());
+    else if (invite.error) void refetch();
+    else void copy(link());
+  };
   return (
     <Dialog
       page
       title={text.title({ community: community() })}
       intro={seen() ? (closed() ? text.introClosed : text.intro)({ channel: `#${channel() ? channelName(channel()!) : ""}` }) : hiddenChannels.landing({ channel: `#${channel()?.name}` })}
       onClose={props.onClose}
-      onSubmit={() => void copy(link())}
+      onSubmit={submit}
       actions={
         <>
           <ShareInvite community={community()} link={link()} />
-          <Button type="submit" kind="primary" icon="copy" disabled={!link()} autofocus>
-            {text.copy}
+          <Button type="submit" kind="primary" icon={mustCreate() ? "link" : "copy"} busy={invite.loading && !isOutdated()} autofocus>
+            {mustCreate() ? invites.create : text.copy}
           </Button>
         </>
       }
@@ -80,7 +91,7 @@ export function InvitePeople(props: { channelId: Id; onClose: () => void }): JSX
       </Show>
       <InviteFriends link={link()} />
       <InviteCode invite={shown()} />
-      <TextField label={text.link} readonly value={link()} error={invite.error ? (invite.error as Error).message : undefined} onFocus={(event) => event.currentTarget.select()} />
+      <TextField label={text.link} readonly value={link()} error={invite.error && !isOutdated() ? (invite.error as Error).message : undefined} onFocus={(event) => event.currentTarget.select()} />
       <Presets label={text.age} value={age()} options={AGES} onChange={setAge} />
       <SelectField label={text.uses} value={uses()} options={USES} onChange={(event) => setUses(event.currentTarget.value)} />
       <InviteOptions guildId={guildId()} roleIds={roleIds()} onRoles={setRoleIds} onFile={setFile}>
