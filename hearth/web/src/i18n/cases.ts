@@ -29,6 +29,7 @@ export const cases = texts("cases", {
     deleteTitle: "Delete this message?",
     deleteText: "It will be deleted from the channel for everyone. The copy in this report is kept.",
     deleted: "Message deleted.",
+    gone: "No longer in the channel",
     rename: "Change nickname",
     timeout: "Time out",
     kick: "Kick",

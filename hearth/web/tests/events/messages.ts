@@ -1,4 +1,6 @@
 // Handlers that maintain histories, and the other lists that hold messages.
+import { createRoot } from "solid-js";
+import { watchDeletion } from "../../src/store/messages/deletions.ts";
 import { expect } from "vitest";
 import { MessageFlag } from "../../src/core/api/types.ts";
 import { libraryVersion } from "../../src/store/messages/gifs/library.ts";
@@ -63,6 +65,16 @@ const dropsPreview = (payload: object, ignored?: object): Row => ({ sets, keeps 
 };
 
 export const messageRows: Table = {
+  "store/messages/deletions.ts": {
+    MESSAGE_DELETE({ sets, keeps }) {
+      const isDeleted = createRoot(() => watchDeletion(M1));
+      keeps({ id: M2, channel_id: TEXT }, isDeleted);
+      sets({ id: M1, channel_id: TEXT }, isDeleted, true);
+    },
+    MESSAGE_DELETE_BULK({ sets }) {
+      sets({ ids: [M1, M2], channel_id: TEXT }, createRoot(() => watchDeletion(M2)), true);
+    },
+  },
   "store/messages/previews.ts": {
     READY: dropsPreview(ready()),
     CHANNEL_DELETE: dropsPreview({ id: GROUP }),

@@ -1,0 +1,28 @@
+// Tells a component that the message which it refers to has been deleted, even if no timeline holds that message.
+import { type Accessor, createSignal, onCleanup } from "solid-js";
+import type { Id } from "../../core/api/types.ts";
+import { addStore } from "../index.ts";
+
+const watchers = new Set<(ids: Id[]) => void>();
+
+/** Return whether a message was deleted since the calling component mounted. */
+export function watchDeletion(messageId: Id): Accessor<boolean> {
+  const [isDeleted, setDeleted] = createSignal(false);
+  function watcher(ids: Id[]): void {
+    if (ids.includes(messageId)) setDeleted(true);
+  }
+  watchers.add(watcher);
+  onCleanup(() => watchers.delete(watcher));
+  return isDeleted;
+}
+
+function notify(ids: Id[]): void {
+  for (const watcher of watchers) watcher(ids);
+}
+
+addStore({
+  reducers: {
+    MESSAGE_DELETE: (d: { id: Id }) => notify([d.id]),
+    MESSAGE_DELETE_BULK: (d: { ids: Id[] }) => notify(d.ids),
+  },
+});
