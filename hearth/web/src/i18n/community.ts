@@ -3,6 +3,7 @@ import { texts } from "./index.ts";
 
 export const community = texts("community", {
   save: "Save",
+  nameTaken: "The name “{name}” is already in use. Choose another one.",
   saved: "Saved.",
   delete: "Delete",
   cancel: "Cancel",

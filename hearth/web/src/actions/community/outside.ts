@@ -72,7 +72,7 @@ export async function templateOf(guildId: Id): Promise<Template | null> {
 }
 
 /** Create the template of a guild, or change the one with this code. */
-export function saveTemplate(guildId: Id, code: string | undefined, body: Pick<Template, "name" | "description">): Promise<Template> {
+export function saveTemplate(guildId: Id, code: string | undefined, body: Partial<Pick<Template, "name" | "description">>): Promise<Template> {
   return request(code ? "PATCH" : "POST", `/guilds/${guildId}/templates${code ? `/${code}` : ""}`, { body });
 }
 

@@ -1,6 +1,9 @@
 // Creates, changes and deletes a guild's stickers.
 import { request } from "../../api/client.ts";
+import { changedFields } from "../../core/api/edits.ts";
 import type { Id, Sticker } from "../../core/api/types.ts";
+import { guilds } from "../../store/guilds/guilds.ts";
+import { requireUniqueName } from "./uniqueName.ts";
 
 export interface StickerForm {
   name: string;
@@ -28,14 +31,18 @@ export function listStickers(guildId: Id): Promise<Sticker[]> {
 }
 
 export async function createSticker(guildId: Id, form: StickerForm, picture: Blob): Promise<void> {
+  requireUniqueName(form.name, guilds[guildId]?.stickers ?? []);
   const body = new FormData();
   for (const [name, value] of Object.entries(formed(form))) body.set(name, value);
   body.set("file", picture, picture.type === "image/gif" ? "sticker.gif" : "sticker.png");
   await request("POST", `/guilds/${guildId}/stickers`, { body });
 }
 
-export async function changeSticker(guildId: Id, stickerId: Id, form: StickerForm): Promise<void> {
-  await request("PATCH", `/guilds/${guildId}/stickers/${stickerId}`, { body: formed(form) });
+/** Save what a form has changed since it opened with `initial`. */
+export async function changeSticker(guildId: Id, stickerId: Id, initial: StickerForm, form: StickerForm): Promise<void> {
+  const body = changedFields(initial, formed(form));
+  if (body.name) requireUniqueName(body.name, guilds[guildId]?.stickers?.filter(({ id }) => id !== stickerId) ?? []);
+  await request("PATCH", `/guilds/${guildId}/stickers/${stickerId}`, { body });
 }
 
 export async function deleteSticker(guildId: Id, stickerId: Id): Promise<void> {

@@ -2,8 +2,10 @@
 import { request } from "../../api/client.ts";
 import type { Id, Sound } from "../../core/api/types.ts";
 import { soundboard } from "../../i18n/soundboard.ts";
+import { guilds } from "../../store/guilds/guilds.ts";
 import { defaultSounds, setDefaultSounds } from "../../store/voice/soundboard.ts";
 import { newKey } from "../../api/idempotency.ts";
+import { requireUniqueName } from "../messages/uniqueName.ts";
 
 export type SoundForm = Pick<Sound, "name" | "volume" | "emoji_id" | "emoji_name">;
 
@@ -19,13 +21,15 @@ export async function listSounds(guildId: Id): Promise<(Sound & { id: Id })[]> {
 }
 
 export async function createSound(guildId: Id, form: SoundForm, file: Blob): Promise<void> {
+  requireUniqueName(form.name, guilds[guildId]?.sounds ?? []);
   const bytes = new Uint8Array(await file.arrayBuffer());
   // The server reads the type from the bytes.
   const sound = `data:application/octet-stream;base64,${btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""))}`;
   await request("POST", path(guildId), { body: { ...form, sound } });
 }
 
-export async function changeSound(guildId: Id, soundId: Id, form: SoundForm): Promise<void> {
+export async function changeSound(guildId: Id, soundId: Id, form: Partial<SoundForm>): Promise<void> {
+  if (form.name) requireUniqueName(form.name, guilds[guildId]?.sounds?.filter((one) => one.sound_id !== soundId) ?? []);
   await request("PATCH", `${path(guildId)}/${soundId}`, { body: form });
 }
 

@@ -1,14 +1,19 @@
 // Actions on a stage: open and close it, ask to speak, and invite speakers.
 import { request } from "../../api/client.ts";
+import { changedFields } from "../../core/api/edits.ts";
 import type { Channel, Id } from "../../core/api/types.ts";
 import { serverNow } from "../../core/time/serverClock.ts";
 import { myId } from "../../store/users/session.ts";
 import * as store from "../../store/voice/voice.ts";
 
-/** Open a stage, or change its topic. `notify` mentions everyone who can see it. */
-export async function openStage(channelId: Id, topic: string, notify: boolean, isPublic: boolean): Promise<void> {
-  const body = { topic, privacy_level: isPublic ? 1 : 2 };
-  if (store.stages[channelId]) await request("PATCH", `/stage-instances/${channelId}`, { body });
+export interface StageForm {
+  topic: string;
+  privacy_level: number;
+}
+
+/** Open a stage, or save what differs from `initial`. `notify` mentions everyone who can see it. */
+export async function openStage(channelId: Id, initial: StageForm, body: StageForm, notify: boolean): Promise<void> {
+  if (store.stages[channelId]) await request("PATCH", `/stage-instances/${channelId}`, { body: changedFields(initial, body) });
   else await request("POST", "/stage-instances", { body: { ...body, channel_id: channelId, send_start_notification: notify } });
 }
 

@@ -17,7 +17,9 @@ export default function StageTopic(props: { channelId: Id; onClose: () => void }
   const [topic, setTopic] = createSignal(live?.topic ?? "");
   const [notify, setNotify] = createSignal(false);
   const [open, setOpen] = createSignal(live?.privacy_level === 1);
-  const submit = () => attempt(() => openStage(props.channelId, topic().trim(), notify(), open())).then((done) => done && props.onClose());
+  const form = () => ({ topic: topic().trim(), privacy_level: open() ? 1 : 2 });
+  const initial = form();
+  const submit = () => attempt(() => openStage(props.channelId, initial, form(), notify())).then((done) => done && props.onClose());
   return (
     <Dialog
       title={live ? text.change : text.open}

@@ -48,10 +48,12 @@ export function trackFailures(load: Load): void {
  * Report and retry a load that isn't a resource, such as one that appends pages to a list.
  *
  * Call the result after each attempt: with the error and a way to repeat it, or with nothing after a success.
+ * With `isInline`, the caller shows the error, and only the retries are left.
  */
-export function createLoadReporter(): (error?: unknown, retry?: () => unknown) => void {
+export function createLoadReporter({ isInline = false } = {}): (error?: unknown, retry?: () => unknown) => void {
   const [outcome, setOutcome] = createSignal<{ error?: unknown; retry?: () => unknown }>({});
-  trackFailures({ kind: "data", error: () => outcome().error, loading: () => false, retry: () => void outcome().retry?.() });
+  const kind = isInline ? "background" : "data";
+  trackFailures({ kind, error: () => outcome().error, loading: () => false, retry: () => void outcome().retry?.() });
   return (error, retry) => void setOutcome({ error, retry });
 }
 

@@ -8,6 +8,7 @@ import { me } from "../../store/users/session.ts";
 import { waysIn } from "../../store/users/waysIn.ts";
 import { Button } from "../../ui/Button.tsx";
 import { SelectField, TextField } from "../../ui/Field.tsx";
+import { createBackgroundResource } from "../../ui/loading/resource.ts";
 import { navigate } from "../../ui/router.ts";
 import { LinkDialog, OperatorLink } from "./PasswordLink.tsx";
 import { Person, Status } from "./Person.tsx";
@@ -51,7 +52,7 @@ function PeopleList(): JSX.Element {
   const [inviting, setInviting] = createSignal(false);
   const [made, setMade] = createSignal<{ username: string; link: string }>();
   const list = accounts(() => ({ query: query(), only: only() }));
-  loadWaysIn().catch(() => {});
+  createBackgroundResource(() => loadWaysIn());
   return (
     <Page
       title={names.people}

@@ -2,6 +2,8 @@
 import { batch, createEffect, createMemo, createSignal, on, onCleanup } from "solid-js";
 import { consoleCall } from "../../actions/console/console.ts";
 import { reasonOf } from "../../core/api/refusal.ts";
+import { createLoadReporter } from "../../ui/loading/failures.ts";
+import { onGone } from "../../ui/loading/gone.ts";
 
 export interface Call<T> {
   /** The latest result. It stays while the next one loads. */
@@ -16,18 +18,21 @@ export function createLoad<S, T>(source: () => S, load: (source: S) => Promise<T
   const [value, setValue] = createSignal<T>();
   const [error, setError] = createSignal("");
   const [loading, setLoading] = createSignal(true);
+  const report = createLoadReporter({ isInline: true });
   let turn = 0;
-  const reload = async () => {
+  const reload = async (): Promise<void> => {
     const mine = ++turn;
     setLoading(true);
-    const answer = await load(source()).then((got) => ({ got, error: "" }), (failure) => ({ got: undefined, error: reasonOf(failure) }));
+    const answer = await load(source()).then((got) => ({ got, failure: undefined }), (failure: unknown) => ({ got: undefined, failure }));
     if (mine !== turn) return;
     batch(() => {
-      if (!answer.error) setValue(() => answer.got);
-      setError(answer.error);
+      if (!answer.failure) setValue(() => answer.got);
+      setError(answer.failure ? reasonOf(answer.failure) : "");
+      report(answer.failure, reload);
       setLoading(false);
     });
   };
+  onGone(reload);
   createEffect(on(source, () => void reload()));
   onCleanup(() => turn++);
   return { value, error, loading, reload };

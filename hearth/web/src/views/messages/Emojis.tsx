@@ -1,5 +1,6 @@
 // The emoji of a community: the list, new ones before they are added, and their names.
 import { createSignal, For, type JSX, type Resource, Show } from "solid-js";
+import { requireUniqueName } from "../../actions/messages/uniqueName.ts";
 import { createResource } from "../../ui/loading/resource.ts";
 import { createStore } from "solid-js/store";
 import { createEmoji, deleteEmoji, listEmojis, renameEmoji } from "../../actions/messages/emojis.ts";
@@ -96,9 +97,12 @@ export function EmojiEditor(props: {
   const drop = (one: Fresh) => setFresh((all) => all.filter((each) => each.image !== one.image));
   const add = async () => {
     setAdding(true);
+    const taken: { name: string | null }[] = [...rows];
     for (const one of [...fresh]) {
       try {
+        requireUniqueName(one.name, taken);
         await props.create(one.name, one.image);
+        taken.push({ name: one.name });
         drop(one);
       } catch (error) {
         setFresh((each) => each.image === one.image, "error", reasonOf(error));
@@ -108,10 +112,15 @@ export function EmojiEditor(props: {
     props.onAdded?.();
     if (!fresh.length) say(text.added);
   };
+  const saveName = async ({ id, name }: { id: Id; name: string }) => {
+    requireUniqueName(name, rows.filter((one) => one.id !== id));
+    await props.rename(id, name);
+    setRenamed(null);
+  };
   const rename = (event: SubmitEvent) => {
     event.preventDefault();
     const now = renamed();
-    if (now) void attempt(() => props.rename(now.id, now.name)).then((done) => done && setRenamed(null));
+    if (now) void attempt(() => saveName(now));
   };
 
   return (

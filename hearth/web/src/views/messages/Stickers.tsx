@@ -70,7 +70,7 @@ export default function Stickers(props: { guildId: Id }): JSX.Element {
     // Another picture may have been chosen meanwhile.
     if (fresh() === one) drop();
   };
-  const change = (id: Id, form: StickerForm) => void attempt(() => changeSticker(props.guildId, id, form)).then((done) => done && setChanged(null));
+  const change = (id: Id, initial: StickerForm, form: StickerForm) => void attempt(() => changeSticker(props.guildId, id, initial, form)).then((done) => done && setChanged(null));
 
   return (
     <div class={styles.section}>
@@ -123,7 +123,7 @@ export default function Stickers(props: { guildId: Id }): JSX.Element {
               <Fields
                 form={{ name: one.name, description: one.description ?? "", tags: one.tags }}
                 save={community.save}
-                onSave={(form) => change(one.id, form)}
+                onSave={(form, initial) => change(one.id, initial, form)}
                 onCancel={() => setChanged(null)}
               />
             </div>
@@ -135,15 +135,16 @@ export default function Stickers(props: { guildId: Id }): JSX.Element {
 }
 
 /** Fields for the name, description and related words of a sticker. */
-function Fields(props: { form: StickerForm; save: string; busy?: boolean; onSave: (form: StickerForm) => void; onCancel: () => void }): JSX.Element {
-  const [form, setForm] = createSignal(props.form);
+function Fields(props: { form: StickerForm; save: string; busy?: boolean; onSave: (form: StickerForm, initial: StickerForm) => void; onCancel: () => void }): JSX.Element {
+  const initial = props.form;
+  const [form, setForm] = createSignal(initial);
   const set = (name: keyof StickerForm) => (event: { currentTarget: HTMLInputElement }) => setForm({ ...form(), [name]: event.currentTarget.value });
   return (
     <form
       class={own.fields}
       onSubmit={(event) => {
         event.preventDefault();
-        props.onSave(form());
+        props.onSave(form(), initial);
       }}
       ref={cancelOnEscape(() => props.onCancel())}
     >

@@ -1,6 +1,6 @@
 // The editor of one automod rule. A rule that would catch something else runs dry before it is saved.
 import { createSignal, For, type JSX, onMount, Show } from "solid-js";
-import { saveRule, tryRule } from "../../actions/moderation/automod.ts";
+import { editRule, saveRule, tryRule } from "../../actions/moderation/automod.ts";
 import { type DryRun, draftFrom, formOf, type RuleDraft, type RuleForm, reachOf, Trigger } from "../../core/moderation/automod.ts";
 import { Refusal, reasonOf } from "../../core/api/refusal.ts";
 import { createdMs } from "../../core/api/snowflake.ts";
@@ -53,7 +53,7 @@ export function RuleEditor(props: { guildId: Id; draft: RuleDraft; onChange: (ne
     try {
       if (save && !sent.actions.length) throw new Error(text.noAction);
       if (save) {
-        await saveRule(props.guildId, id, id ? { ...sent, enabled: undefined } : sent);
+        await (id ? editRule(props.guildId, id, formOf(draftFrom(props.draft.saved)), sent) : saveRule(props.guildId, undefined, sent));
         say(text.saved);
         return props.onClose();
       }

@@ -1,9 +1,9 @@
 // The people who ask to join, with their answers.
 import { createSignal, For, type JSX, Show } from "solid-js";
+import { Loaded } from "../../ui/loading/Loaded.tsx";
 import { createResource } from "../../ui/loading/resource.ts";
 import { decideRequest, listRequests } from "../../actions/community/welcome.ts";
 import { avatarUrl } from "../../core/api/cdn.ts";
-import { reasonOf } from "../../core/api/refusal.ts";
 import { createdMs } from "../../core/api/snowflake.ts";
 import { ago } from "../../core/time/time.ts";
 import type { Id } from "../../core/api/types.ts";
@@ -39,7 +39,7 @@ export default function JoinRequests(props: { guildId: Id }): JSX.Element {
     <div class={settings.section}>
       <h1>{text.title}</h1>
       <Choice plain label={text.show} value={status()} options={[["SUBMITTED", text.waiting], ["APPROVED", text.approved], ["REJECTED", text.rejected]]} onChange={setStatus} />
-      <For each={list()} fallback={<p class="soft">{page.loading ? "…" : page.error ? reasonOf(page.error) : [text.none, " ", rulesLink()]}</p>}>
+      <For each={list()} fallback={<Loaded of={page}>{() => <p class="soft">{page.loading ? "…" : [text.none, " ", rulesLink()]}</p>}</Loaded>}>
         {(one) => (
           <article class={settings.part} aria-label={userName(one.user)}>
             <div class={styles.person}>

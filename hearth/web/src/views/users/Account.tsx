@@ -13,6 +13,7 @@ import { me, myId } from "../../store/users/session.ts";
 import { userName } from "../../store/users/users.ts";
 import { waysIn } from "../../store/users/waysIn.ts";
 import { Button } from "../../ui/Button.tsx";
+import { holdButton } from "../../ui/clicks/pending.ts";
 import { TextField } from "../../ui/Field.tsx";
 import { navigate } from "../../ui/router.ts";
 import { say } from "../../ui/toast.tsx";
@@ -58,7 +59,7 @@ export function Account(): JSX.Element {
         class={styles.fields}
         onSubmit={(event) => {
           event.preventDefault();
-          void submit();
+          void holdButton(submit());
         }}
       >
         <h1>{settings.tabs.account}</h1>
@@ -109,7 +110,7 @@ export function Security(): JSX.Element {
         class={styles.part}
         onSubmit={(event) => {
           event.preventDefault();
-          void submit();
+          void holdButton(submit());
         }}
       >
         <h2>{text.password}</h2>

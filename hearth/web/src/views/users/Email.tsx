@@ -8,6 +8,7 @@ import { draftOf } from "../../parts/shell/drafts.ts";
 import { createProof, ProofField } from "../../parts/users/Proof.tsx";
 import { me } from "../../store/users/session.ts";
 import { Button } from "../../ui/Button.tsx";
+import { holdButton } from "../../ui/clicks/pending.ts";
 import { TextField } from "../../ui/Field.tsx";
 import { attempt, say } from "../../ui/toast.tsx";
 import { createResource } from "../../ui/loading/resource.ts";
@@ -44,7 +45,7 @@ export default function Email(): JSX.Element {
         novalidate
         onSubmit={(event) => {
           event.preventDefault();
-          void submit();
+          void holdButton(submit());
         }}
       >
         <h2>{text.title}</h2>

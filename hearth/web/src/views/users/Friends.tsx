@@ -11,6 +11,7 @@ import { session } from "../../store/users/session.ts";
 import { statusOf } from "../../store/users/users.ts";
 import { canCreateGuilds } from "../../store/guilds/creation.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
+import { holdButton } from "../../ui/clicks/pending.ts";
 import { Choice, TextField } from "../../ui/Field.tsx";
 import { Flame } from "../../ui/Icon.tsx";
 import { follow, navigate } from "../../ui/router.ts";
@@ -75,7 +76,7 @@ export default function Friends(): JSX.Element {
         class={styles.add}
         onSubmit={(event) => {
           event.preventDefault();
-          void add();
+          void holdButton(add());
         }}
       >
         <TextField label={text.add} placeholder={text.example} autocapitalize="none" spellcheck={false} error={error()} value={name()} onInput={(event) => setName(event.currentTarget.value)} />

@@ -10,6 +10,7 @@ import { BackupCodes } from "../../parts/users/BackupCodes.tsx";
 import { createProof, ProofDialog, ProofField } from "../../parts/users/Proof.tsx";
 import { me } from "../../store/users/session.ts";
 import { Button } from "../../ui/Button.tsx";
+import { holdButton } from "../../ui/clicks/pending.ts";
 import { TextField } from "../../ui/Field.tsx";
 import { attempt, say } from "../../ui/toast.tsx";
 import styles from "../settings/Settings.module.css";
@@ -57,7 +58,7 @@ export default function Mfa(): JSX.Element {
       class={styles.part}
       onSubmit={(event) => {
         event.preventDefault();
-        void submit();
+        void holdButton(submit());
       }}
     >
       <h2>{text.title}</h2>

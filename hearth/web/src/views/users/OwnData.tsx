@@ -62,7 +62,7 @@ export function DataExport(): JSX.Element {
             {text.download}
           </Button>
         </Show>
-        <Show when={mayAsk() || waiting()}>
+        <Show when={last() !== undefined && (mayAsk() || waiting())}>
           <Button busy={asking.busy() || waiting()} onClick={() => void asking.send()}>
             {text.request}
           </Button>

@@ -1,5 +1,6 @@
 // The sounds of a community's soundboard: the list, and the form for a new or changed one.
 import { createSignal, type JSX, Show } from "solid-js";
+import { changedFields } from "../../core/api/edits.ts";
 import { createResource } from "../../ui/loading/resource.ts";
 import { changeSound, createSound, deleteSound, listSounds } from "../../actions/voice/soundboard.ts";
 import { addFieldWords } from "../../core/api/refusals.ts";
@@ -90,10 +91,13 @@ function SoundForm(props: { guildId: Id; what: Sound | File; onClose: () => void
   const [name, setName] = createSignal(isNew ? what.name.replace(/\.\w+$/, "").replace(/[_\s-]+/g, " ").trim().slice(0, 32) : what.name);
   const [emoji, setEmoji] = createSignal<Emoji | null>(isNew ? null : emojiOf(what));
   const [percent, setPercent] = createSignal(isNew ? 100 : Math.round(what.volume * 100));
-  const form = sending(async () => {
+  const fields = () => {
     const chosen = emoji();
-    const fields = { name: name().trim(), volume: percent() / 100, emoji_id: chosen?.id ?? null, emoji_name: chosen?.id ? null : (chosen?.name ?? null) };
-    await (isNew ? createSound(guildId, fields, what) : changeSound(guildId, what.sound_id, fields));
+    return { name: name().trim(), volume: percent() / 100, emoji_id: chosen?.id ?? null, emoji_name: chosen?.id ? null : (chosen?.name ?? null) };
+  };
+  const initial = fields();
+  const form = sending(async () => {
+    await (isNew ? createSound(guildId, fields(), what) : changeSound(guildId, what.sound_id, changedFields(initial, fields())));
     props.onClose();
   });
   return (

@@ -2,6 +2,7 @@
 import { createEffect, createSignal, type JSX, on, Show } from "solid-js";
 import { createStore } from "solid-js/store";
 import { changeEvent, createEvent } from "../../../actions/community/planned.ts";
+import { changedFields } from "../../../core/api/edits.ts";
 import { canStartOn, coverUrl, nthOf, type Planned, RHYTHMS, type Rhythm, rhythmOf, ruleOf, Status, Where } from "../../../core/community/planned.ts";
 import { fieldTime } from "../../../core/time/fields.ts";
 import { Refusal, reasonOf } from "../../../core/api/refusal.ts";
@@ -82,7 +83,10 @@ export function EventForm(props: { guildId: Id; event?: Planned; onSaved: () => 
     setFailure();
     try {
       const place = { entity_type: form.where, channel_id: elsewhere() ? null : channelId(), entity_metadata: elsewhere() ? { location: form.location } : null };
-      const body = { name: form.name, description: form.description.trim() || null, image: cover(), ...((!running || elsewhere()) && place), ...times() };
+      const edits = event ? changedFields(first, form) : form;
+      const isMoved = "where" in edits || "location" in edits || (!elsewhere() && channelId() !== first.channel);
+      const description = edits.description === undefined ? undefined : edits.description.trim() || null;
+      const body = { name: edits.name, description, image: cover(), ...(isMoved && (!running || elsewhere()) && place), ...times() };
       await (event ? changeEvent(event, body) : createEvent(guildId, body));
       props.onSaved();
     } catch (error) {

@@ -1,5 +1,6 @@
 // The person's requests to join communities: the form to fill in, and what became of each request.
 import { createEffect, createSignal, For, type JSX, on, Show } from "solid-js";
+import { Loaded } from "../../../ui/loading/Loaded.tsx";
 import { createResource } from "../../../ui/loading/resource.ts";
 import { getForm, myRequests, submitForm, withdrawRequest } from "../../../actions/community/welcome.ts";
 import { iconUrl } from "../../../core/api/cdn.ts";
@@ -42,7 +43,7 @@ export function MyRequests(props: { guildId?: Id; onClose: () => void }): JSX.El
     <>
       <Dialog title={text.title} onClose={props.onClose}>
         <ul class={styles.stack} aria-live="polite">
-          <For each={loaded(list)} fallback={<li class="soft">{list.loading ? "…" : list.error ? reasonOf(list.error) : text.none}</li>}>
+          <For each={loaded(list)} fallback={<li class="soft"><Loaded of={list}>{() => text.none}</Loaded></li>}>
             {(one) => (
               <li class={styles.request}>
                 <Avatar id={one.guild_id} name={one.guild?.name ?? ""} src={one.guild && iconUrl(one.guild)} size={40} square />

@@ -24,9 +24,12 @@ const text = dialogs.group;
 
 export function EditGroup(props: { channelId: Id; onClose: () => void }): JSX.Element {
   const group = () => channels[props.channelId];
-  const [name, setName] = createSignal(group()?.name ?? "");
-  const change = (what: { name?: string }) => attempt(() => changeChannel(props.channelId, what));
-  const save = () => change({ name: name().trim() }).then((done) => done && props.onClose());
+  const [typed, setName] = createSignal<string>();
+  const name = () => typed() ?? group()?.name ?? "";
+  const save = async () => {
+    const { channelId, onClose } = props;
+    if (typed() === undefined || (await attempt(() => changeChannel(channelId, { name: name().trim() })))) onClose();
+  };
   const transfer = (owner: Id) => {
     const name = nameIn(undefined, owner);
     const run = () => changeChannel(props.channelId, { owner });

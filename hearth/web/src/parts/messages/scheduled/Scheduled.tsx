@@ -2,6 +2,7 @@
 import { createSignal, For, type JSX, Show } from "solid-js";
 import { meetThread } from "../../../actions/threads/meeting.ts";
 import { refreshScheduled, reschedule, schedule, unschedule } from "../../../actions/messages/scheduled.ts";
+import { changedFields } from "../../../core/api/edits.ts";
 import { previewUrl } from "../../../core/messages/media/preview.ts";
 import { bytes } from "../../../core/time/duration.ts";
 import { scheduledContent } from "../../../core/messages/editor/shorthand.ts";
@@ -131,6 +132,7 @@ function Entry(props: { one: ScheduledMessage; onEdit: () => void; onRemove: () 
 function Edit(props: { one: ScheduledMessage; onDone: () => void }): JSX.Element {
   const [content, setContent] = createSignal(props.one.content);
   const [time, setTime] = createSignal(fieldTime(Date.parse(props.one.scheduled_at)));
+  const initial = { content: content(), time: time() };
   const [wrong, setWrong] = createSignal("");
   const empty = () => !content().trim() && !props.one.attachments.length && !props.one.sticker_items.length;
   const consent = watchNotice(props.one.channel_id);
@@ -142,10 +144,13 @@ function Edit(props: { one: ScheduledMessage; onDone: () => void }): JSX.Element
   let editor!: EditorModel;
   const save = async () => {
     const { one } = props;
-    const atMs = new Date(time()).getTime();
-    if (!(atMs > serverNow())) return setWrong(later.remind.past);
+    const edits = changedFields(initial, { content: content(), time: time() });
+    // A message that failed is tried again only at a new time.
+    const atMs = edits.time || one.error ? new Date(time()).getTime() : undefined;
+    if (atMs !== undefined && !(atMs > serverNow())) return setWrong(later.remind.past);
     if (!editor.textarea().reportValidity() || !(await attempt(editor.loadMembers))) return;
-    if (await attempt(() => reschedule(one, { content: scheduledContent(content(), emoticons()), atMs, consent: consent() }))) props.onDone();
+    const edited = edits.content === undefined ? undefined : scheduledContent(edits.content, emoticons());
+    if (await attempt(() => reschedule(one, { content: edited, atMs, consent: consent() }))) props.onDone();
   };
   return (
     <div class={styles.edit}>

@@ -3,7 +3,6 @@ import { For, type JSX, type Resource, Show } from "solid-js";
 import { meetThread } from "../../../actions/threads/meeting.ts";
 import { addNote, deleteNote } from "../../../actions/moderation/desk.ts";
 import type { Note } from "../../../core/moderation/desk.ts";
-import { reasonOf } from "../../../core/api/refusal.ts";
 import { createdMs } from "../../../core/api/snowflake.ts";
 import { stamp } from "../../../core/time/time.ts";
 import type { AuditEntry, Id, Message } from "../../../core/api/types.ts";
@@ -15,6 +14,7 @@ import { today } from "../../../store/time/clock.ts";
 import { Button, IconButton } from "../../../ui/Button.tsx";
 import { TextArea } from "../../../ui/Field.tsx";
 import { loaded } from "../../../ui/loaded.ts";
+import { Loaded } from "../../../ui/loading/Loaded.tsx";
 import { attempt } from "../../../ui/toast.tsx";
 import { deedOf, linesOf, systemActorOf } from "../auditWords.ts";
 import { withNames } from "../reports/quoted.ts";
@@ -31,18 +31,13 @@ const when = (id: Id) => stamp(createdMs(id), today());
 
 /** Messages are plain text here, so that no link of a spammer opens by a slip. */
 export function Messages(props: { found: Resource<Message[] | null>; onJump: () => void }): JSX.Element {
-  const nothing = () => {
-    if (props.found.error) return reasonOf(props.found.error);
-    const list = loaded(props.found);
-    return list === undefined ? "…" : list === null ? text.notReady : text.noMessages;
-  };
   const jump = (message: Message) => {
     props.onJump();
     jumpTo(message);
   };
   return (
     <ul class={styles.items}>
-      <For each={loaded(props.found)} fallback={<li class="soft">{nothing()}</li>}>
+      <For each={loaded(props.found)} fallback={<li class="soft"><Loaded of={props.found}>{(list) => <>{list() ? text.noMessages : text.notReady}</>}</Loaded></li>}>
         {(message) => {
           meetThread(() => message.channel_id);
           const channel = () => channels[message.channel_id];

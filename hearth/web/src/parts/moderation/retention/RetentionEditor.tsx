@@ -1,18 +1,16 @@
 // Edits the retention rule of the server, a community or a channel. Saving always shows a preview first.
-import { createSignal, For, type JSX, Show } from "solid-js";
+import { For, type JSX, Show } from "solid-js";
+import { Loaded } from "../../../ui/loading/Loaded.tsx";
 import { createResource } from "../../../ui/loading/resource.ts";
-import { createStore } from "solid-js/store";
+import { createStore, reconcile } from "solid-js/store";
 import type { RetentionTarget } from "../../../actions/moderation/retention/rules.ts";
 import { bytes } from "../../../core/time/duration.ts";
-import { reasonOf } from "../../../core/api/refusal.ts";
 import { MAX_DAYS, MIN_DAYS, parseDays } from "../../../core/moderation/retention/days.ts";
 import type { AgeField, Limits, Preview, Rule } from "../../../core/moderation/retention/rules.ts";
-import { common } from "../../../i18n/common.ts";
 import { retention as text } from "../../../i18n/retention.ts";
 import { setRuleEdits } from "../../../store/moderation/retention/rules.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { Switch, TextField } from "../../../ui/Field.tsx";
-import { loaded } from "../../../ui/loaded.ts";
 import { attempt, say } from "../../../ui/toast.tsx";
 import { confirm } from "../../shell/dialogs.ts";
 import { describeRules } from "./describe.ts";
@@ -30,48 +28,45 @@ function presetsOf(field: AgeField): Preset[] {
 export function RetentionEditor(props: { target: RetentionTarget }): JSX.Element {
   const [found, { refetch }] = createResource(() => props.target, (target) => target.load());
   return (
-    <Show when={loaded(found)} fallback={<p role="status" aria-busy={found.loading || undefined}>{found.error ? reasonOf(found.error) : common.loading}</p>}>
-      {(current) => <Fields target={props.target} rules={current().rules} onSaved={() => void refetch()} />}
-    </Show>
+    <Loaded of={found}>{(current) => <Fields target={props.target} rules={current().rules} onSaved={refetch} />}</Loaded>
   );
 }
 
-function Fields(props: { target: RetentionTarget; rules: Rule[]; onSaved: () => void }): JSX.Element {
-  const own = () => props.rules.find((rule) => rule.level === props.target.level);
+function Fields(props: { target: RetentionTarget; rules: Rule[]; onSaved: () => unknown }): JSX.Element {
+  const own = (rules = props.rules) => rules.find((rule) => rule.level === props.target.level);
   const [draft, setDraft] = createStore<Partial<Record<AgeField, string> & Omit<Limits, AgeField>>>({});
-  const [busy, setBusy] = createSignal(false);
   const fields = (): AgeField[] => (props.target.level === "channel" ? ["message_days", "file_days"] : ["message_days", "file_days", "audit_log_days"]);
-  const input = (field: AgeField) => draft[field] ?? String(own()?.[field] ?? "");
-  const days = (field: AgeField) => parseDays(field, input(field));
+  const input = (field: AgeField, rules?: Rule[]) => draft[field] ?? String(own(rules)?.[field] ?? "");
+  const days = (field: AgeField, rules?: Rule[]) => parseDays(field, input(field, rules));
   const isInvalid = (field: AgeField) => days(field) === undefined;
-  const limits = (): Limits => ({
-    message_days: days("message_days") ?? null,
-    file_days: days("file_days") ?? null,
-    audit_log_days: days("audit_log_days") ?? null,
-    keep_pins: draft.keep_pins ?? own()?.keep_pins ?? true,
-    include_dms: draft.include_dms ?? own()?.include_dms ?? false,
-    exempt: props.target.level === "channel" ? (draft.exempt ?? own()?.exempt ?? false) : undefined,
+  const limits = (rules?: Rule[]): Limits => ({
+    message_days: days("message_days", rules) ?? null,
+    file_days: days("file_days", rules) ?? null,
+    audit_log_days: days("audit_log_days", rules) ?? null,
+    keep_pins: draft.keep_pins ?? own(rules)?.keep_pins ?? true,
+    include_dms: draft.include_dms ?? own(rules)?.include_dms ?? false,
+    exempt: props.target.level === "channel" ? (draft.exempt ?? own(rules)?.exempt ?? false) : undefined,
   });
-  const endsExemption = () => own()?.exempt && !limits().exempt;
-  const keepsAll = () => fields().every((field) => days(field) === null) && !endsExemption();
+  const endsExemption = (rules?: Rule[]) => own(rules)?.exempt && !limits(rules).exempt;
+  const keepsAll = (rules?: Rule[]) => fields().every((field) => days(field, rules) === null) && !endsExemption(rules);
   const review = async () => {
-    const [target, next] = [props.target, limits()];
+    const { target, onSaved } = props;
+    // The server replaces the whole rule, so the fields that weren't edited need their current values.
+    const { rules } = await target.load();
+    const next = limits(rules);
     const run = async () => {
       await target.save(next);
       setRuleEdits((count) => count + 1);
-      props.onSaved();
       say(text.saved);
+      await onSaved();
+      setDraft(reconcile({}));
     };
-    if (keepsAll()) return run();
+    if (keepsAll(rules)) return run();
     const preview = await target.preview(next);
     confirm({ title: text.confirm, text: preview.partial ? text.deletesAtLeast : text.deletes, action: text.save, details: () => <Counts preview={preview} />, run });
   };
-  const canSubmit = () => !fields().some(isInvalid) && Boolean(own() || limits().exempt || fields().some(days));
-  const submit = async () => {
-    setBusy(true);
-    await attempt(review);
-    setBusy(false);
-  };
+  const canSubmit = () => !fields().some(isInvalid) && Boolean(own() || limits().exempt || fields().some((field) => days(field)));
+  let saveButton!: HTMLButtonElement;
   return (
     <div class={styles.editor}>
       <p class="soft">{text.intro}</p>
@@ -96,7 +91,7 @@ function Fields(props: { target: RetentionTarget; rules: Rule[]; onSaved: () => 
               onKeyDown={(event) => {
                 if (event.key !== "Enter") return;
                 event.preventDefault(); // In a channel's settings, Enter would submit the dialog instead.
-                if (canSubmit() && !busy()) void submit();
+                saveButton.click();
               }}
             />
             <Presets plain label={text.fields[field]} value={input(field)} options={presetsOf(field)} onChange={(value) => setDraft(field, value)} />
@@ -111,7 +106,7 @@ function Fields(props: { target: RetentionTarget; rules: Rule[]; onSaved: () => 
         <Switch label={text.includeDms} checked={limits().include_dms} onChange={(on) => setDraft("include_dms", on)} />
       </Show>
       <div>
-        <Button kind="primary" busy={busy()} disabled={!canSubmit()} onClick={() => void submit()}>
+        <Button kind="primary" disabled={!canSubmit()} ref={saveButton} onClick={() => void attempt(review)}>
           {keepsAll() && limits().exempt ? text.save : keepsAll() && own() ? text.remove : text.review}
         </Button>
       </div>

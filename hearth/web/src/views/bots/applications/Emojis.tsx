@@ -1,5 +1,5 @@
 // The emoji of an application, with the code that its bot writes for each.
-import { type JSX } from "solid-js";
+import { type JSX, Show } from "solid-js";
 import { createResource } from "../../../ui/loading/resource.ts";
 import { createApplicationEmoji, deleteApplicationEmoji, listApplicationEmojis, renameApplicationEmoji } from "../../../actions/bots/applications.ts";
 import type { Emoji, Id } from "../../../core/api/types.ts";
@@ -21,7 +21,7 @@ export function ApplicationEmojis(props: { id: Id }): JSX.Element {
   return (
     <>
       <h1>{settings.applicationTabs.emoji}</h1>
-      <p class="soft">{text.intro({ count: loaded(list)?.length ?? 0, limit: MOST })}</p>
+      <Show when={loaded(list)}>{(all) => <p class="soft">{text.intro({ count: all().length, limit: MOST })}</p>}</Show>
       <EmojiEditor
         list={list}
         canAdd

@@ -30,7 +30,7 @@ export function General({ application }: Page): JSX.Element {
       <ImagePicker label={settings.account.picture} present={application.icon !== null} onChoose={(icon) => changeIcon(application, icon).then(() => say(settings.saved))}>
         <Avatar id={id} name={application.name} src={applicationIconUrl(application)} size={80} square />
       </ImagePicker>
-      <SavedForm drafts={[name, description]} save={() => changeApplication(id, { name: name(), description: description() })}>
+      <SavedForm drafts={[name, description]} save={() => changeApplication(id, { ...(name.changed() && { name: name() }), ...(description.changed() && { description: description() }) })}>
         {(errors) => (
           <>
             <TextField label={text.name} required maxlength="32" error={errors().name} value={name()} onInput={(event) => name.set(event.currentTarget.value)} />

@@ -1,5 +1,6 @@
 // Settings of a community: whether it is listed in Discover, and how it looks there.
 import { type JSX, Show } from "solid-js";
+import { Loaded } from "../../../ui/loading/Loaded.tsx";
 import { createResource } from "../../../ui/loading/resource.ts";
 import { isListed, setListed } from "../../../actions/community/outside.ts";
 import { addFieldWords } from "../../../core/api/refusals.ts";
@@ -9,7 +10,6 @@ import { settings } from "../../../i18n/settings.ts";
 import { mayIn } from "../../../store/guilds/channels.ts";
 import { guilds } from "../../../store/guilds/guilds.ts";
 import { Switch } from "../../../ui/Field.tsx";
-import { loaded } from "../../../ui/loaded.ts";
 import { attempt } from "../../../ui/toast.tsx";
 import page from "../../settings/Settings.module.css";
 import { ListedCard } from "./ListedCard.tsx";
@@ -28,7 +28,9 @@ export default function Listing(props: { guildId: Id }): JSX.Element {
   return (
     <div class={page.section}>
       <h1>{settings.communityTabs.discovery}</h1>
-      <Switch label={text.label} hint={can() ? text.hint : text.administrators} checked={loaded(listed) ?? false} disabled={!can() || loaded(listed) === undefined} onChange={(on) => void change(on)} />
+      <Loaded of={listed}>
+        {(isOn) => <Switch label={text.label} hint={can() ? text.hint : text.administrators} checked={isOn()} disabled={!can()} onChange={(on) => void change(on)} />}
+      </Loaded>
       <Show when={guilds[props.guildId]}>
         {(guild) => (
           <section class={styles.preview}>

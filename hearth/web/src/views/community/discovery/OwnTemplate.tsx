@@ -1,5 +1,6 @@
 // Settings of a community: its template, with the link and the contents.
 import { type JSX, Show } from "solid-js";
+import { changedFields } from "../../../core/api/edits.ts";
 import { createResource } from "../../../ui/loading/resource.ts";
 import { deleteTemplate, saveTemplate, syncTemplate, templateOf } from "../../../actions/community/outside.ts";
 import { longDate } from "../../../core/time/time.ts";
@@ -32,7 +33,8 @@ export default function OwnTemplate(props: { guildId: Id }): JSX.Element {
   const description = draftOf(`${guildId}.template.description`, () => template()?.description ?? "");
   const link = () => `${publicOrigin()}/template/${template()?.code}`;
   const { busy, error, send } = sending(async () => {
-    mutate(await saveTemplate(guildId, template()?.code, { name: name(), description: description().trim() || null }));
+    const [before, form] = [template(), { name: name(), description: description().trim() || null }];
+    mutate(await saveTemplate(guildId, before?.code, before ? changedFields(before, form) : form));
     name.clear();
     description.clear();
     say(community.saved);

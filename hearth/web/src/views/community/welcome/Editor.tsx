@@ -1,5 +1,6 @@
 // The frame of the editors for newcomers: loads the settings, keeps a draft, shows a preview, and saves.
 import { createEffect, createSignal, type JSX, Show, untrack } from "solid-js";
+import { changedFields, withEdits } from "../../../core/api/edits.ts";
 import { createResource } from "../../../ui/loading/resource.ts";
 import { createMutable } from "solid-js/store";
 import { Refusal } from "../../../core/api/refusal.ts";
@@ -37,7 +38,8 @@ interface Props<T> {
 
 export function Editor<T extends object>(props: Props<T>): JSX.Element {
   const [saved, { mutate }] = createResource(props.load);
-  const kept = draftOf(props.name, () => JSON.stringify(loaded(saved)));
+  /** The changed fields as JSON. Somebody else may change the rest meanwhile. */
+  const kept = draftOf(props.name, () => "{}");
   const replace = (next: T) => {
     kept.clear();
     mutate(() => ({ ...next }));
@@ -48,16 +50,16 @@ export function Editor<T extends object>(props: Props<T>): JSX.Element {
       <LoadError of={saved}><p class="soft">{props.intro}</p></LoadError>
       <Show when={loaded(saved)} keyed>
         {(before) => {
-          const draft = createMutable<T>(JSON.parse(untrack(kept)));
+          const draft = createMutable<T>({ ...JSON.parse(JSON.stringify(before)), ...JSON.parse(untrack(kept)) });
           createEffect(() => {
-            const now = JSON.stringify(draft);
+            const now = JSON.stringify(changedFields(before, draft));
             untrack(() => kept.set(now));
           });
           const [fields, setFields] = createSignal<Record<string, string>>({});
           const [previewing, setPreviewing] = createSignal(false);
           const { busy, error, send } = sending(async () => {
             try {
-              replace(await props.save(draft));
+              replace(await props.save(withEdits(await props.load(), before, draft)));
               say(community.saved);
             } catch (failure) {
               setFields(failure instanceof Refusal ? failure.fields : {});

@@ -1,5 +1,6 @@
 // The community's vanity address: an invite with a code of its own choice.
 import { type JSX, Show } from "solid-js";
+import { Loaded } from "../../../ui/loading/Loaded.tsx";
 import { createResource } from "../../../ui/loading/resource.ts";
 import { ownAuthority } from "../../../actions/console/setup.ts";
 import { getVanity, saveVanity } from "../../../actions/community/welcome.ts";
@@ -33,27 +34,31 @@ export default function Vanity(props: { guildId: Id }): JSX.Element {
   const [authority] = createResource(ownAuthority);
   const link = () => inviteLink(code().trim().toLowerCase(), publicOrigin(), loaded(authority));
   return (
-    <form
-      class={settings.part}
-      onSubmit={(event) => {
-        event.preventDefault();
-        void send();
-      }}
-    >
-      <TextField label={text.label} maxlength="32" autocapitalize="none" spellcheck={false} hint={code() ? link() : text.hint} error={error()} value={code()} onInput={(event) => code.set(event.currentTarget.value)} />
-      <Show when={loaded(vanity)?.code}>
-        <p class="soft small">{text.uses({ count: loaded(vanity)?.uses ?? 0 })}</p>
-      </Show>
-      <div class={settings.actions}>
-        <Button type="submit" busy={busy()} disabled={!code.changed()}>
-          {community.save}
-        </Button>
-        <Show when={code() && !code.changed()}>
-          <Button kind="quiet" icon="copy" onClick={() => void copy(link())}>
-            {text.copy}
-          </Button>
-        </Show>
-      </div>
-    </form>
+    <Loaded of={vanity}>
+      {() => (
+        <form
+          class={settings.part}
+          onSubmit={(event) => {
+            event.preventDefault();
+            void send();
+          }}
+        >
+          <TextField label={text.label} maxlength="32" autocapitalize="none" spellcheck={false} hint={code() ? link() : text.hint} error={error()} value={code()} onInput={(event) => code.set(event.currentTarget.value)} />
+          <Show when={loaded(vanity)?.code}>
+            <p class="soft small">{text.uses({ count: loaded(vanity)?.uses ?? 0 })}</p>
+          </Show>
+          <div class={settings.actions}>
+            <Button type="submit" busy={busy()} disabled={!code.changed()}>
+              {community.save}
+            </Button>
+            <Show when={code() && !code.changed()}>
+              <Button kind="quiet" icon="copy" onClick={() => void copy(link())}>
+                {text.copy}
+              </Button>
+            </Show>
+          </div>
+        </form>
+      )}
+    </Loaded>
   );
 }

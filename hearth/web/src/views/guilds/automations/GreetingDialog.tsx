@@ -1,7 +1,8 @@
 // The editor of the greeting for new members, with a live preview.
 import { createSignal, For, type JSX, Show, untrack } from "solid-js";
-import { saveGreeting } from "../../../actions/community/greetings.ts";
+import { getGreeting, saveGreeting } from "../../../actions/community/greetings.ts";
 import { nameAllEmoji } from "../../../actions/messages/emojiNames.ts";
+import { withEdits } from "../../../core/api/edits.ts";
 import type { GuildGreetingObject } from "../../../core/api/schema.ts";
 import { ChannelType, type Id } from "../../../core/api/types.ts";
 import { MAX_GREETING_LENGTH, type Placeholder, PLACEHOLDERS } from "../../../core/community/greetings.ts";
@@ -35,6 +36,8 @@ interface Props {
   onClose: () => void;
 }
 
+const formOf = (greeting: GuildGreetingObject) => ({ text: greeting.text, channel_id: greeting.channel_id ?? null });
+
 export function GreetingDialog(props: Props): JSX.Element {
   const { guildId, saved, onSaved, onClose } = untrack(() => ({ ...props }));
   const options = () =>
@@ -57,7 +60,11 @@ export function GreetingDialog(props: Props): JSX.Element {
 
   async function save(): Promise<void> {
     await editor?.loadMembers();
-    await saveGreeting(guildId, await nameAllEmoji(content(), guildId), destination() || null);
+    const edited = { text: await nameAllEmoji(content(), guildId), channel_id: destination() || null };
+    // The server replaces the whole greeting.
+    const current = saved && (await getGreeting(guildId));
+    const next = saved && current ? withEdits(formOf(current), formOf(saved), edited) : edited;
+    await saveGreeting(guildId, next.text, next.channel_id);
     onSaved();
     onClose();
   }

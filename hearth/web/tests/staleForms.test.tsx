@@ -1,0 +1,131 @@
+// @vitest-environment happy-dom
+// A form that has been open for a while saves only what was touched, and offers nothing that is unknown or done.
+import { cleanup, fireEvent, render, screen } from "@solidjs/testing-library";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { changeSticker, createSticker } from "../src/actions/messages/stickers.ts";
+import { editRule } from "../src/actions/moderation/automod.ts";
+import { retentionOf } from "../src/actions/moderation/retention/rules.ts";
+import { changeSound } from "../src/actions/voice/soundboard.ts";
+import type { RuleForm } from "../src/core/moderation/automod.ts";
+import { InvitePeople } from "../src/parts/guilds/InvitePeople.tsx";
+import { Measures } from "../src/parts/moderation/reports/Measures.tsx";
+import { RetentionEditor } from "../src/parts/moderation/retention/RetentionEditor.tsx";
+import { Editor } from "../src/views/community/welcome/Editor.tsx";
+import Vanity from "../src/views/community/welcome/Vanity.tsx";
+import Emojis from "../src/views/messages/Emojis.tsx";
+import { ann, GUILD, logIn, M1, message, receive, TEXT } from "./support/session.ts";
+
+/** The response to every GET, and the bodies of all other requests. */
+let stored: unknown;
+let writes: unknown[];
+
+const button = (name: string | RegExp) => screen.findByRole("button", { name, hidden: true });
+const type = (field: HTMLElement, value: string) => fireEvent.input(field, { target: { value } });
+
+beforeEach(() => {
+  logIn();
+  receive("GUILD_UPDATE", { id: GUILD, owner_id: ann.id });
+  stored = { providers: [] };
+  writes = [];
+  vi.stubGlobal("fetch", (url: string, { method = "GET", body }: { method?: string; body?: string } = {}) => {
+    if (url === "/trust/facts") return Promise.resolve(Response.json(null));
+    if (method === "GET") return Promise.resolve(stored ? Response.json(stored) : Response.json({}, { status: 403 }));
+    writes.push(JSON.parse(body ?? "null"));
+    return Promise.resolve(Response.json({ code: "abc" }));
+  });
+});
+afterEach(() => {
+  cleanup();
+  vi.unstubAllGlobals();
+});
+
+test("choosing an invite's limits creates one invite, and revokes none", async () => {
+  render(() => <InvitePeople channelId={TEXT} onClose={() => {}} />);
+  await expect.poll(() => writes).toHaveLength(1);
+  fireEvent.click(screen.getByRole("radio", { name: "1 hour", hidden: true }));
+  fireEvent.change(screen.getByLabelText("Max uses"), { target: { value: "1" } });
+  expect(screen.getByLabelText<HTMLInputElement>("Link").value).toBe("");
+  fireEvent.click(await button("Create link"));
+  await expect.poll(() => screen.getByLabelText<HTMLInputElement>("Link").value).toContain("abc");
+  expect(writes).toMatchObject([{ max_uses: 0 }, { max_age: 3600, max_uses: 1 }]);
+});
+
+test("an editor for newcomers keeps what somebody else has saved meanwhile", async () => {
+  let settings = { title: "Hello", rules: "Be kind" };
+  render(() => (
+    <Editor
+      name="test"
+      title=""
+      intro=""
+      load={() => Promise.resolve(settings)}
+      save={(next) => Promise.resolve((settings = next))}
+      preview={() => null}
+    >
+      {(draft) => <input onInput={(event) => (draft.title = event.currentTarget.value)} />}
+    </Editor>
+  ));
+  type(await screen.findByRole("textbox"), "Welcome");
+  settings = { ...settings, rules: "No spam" };
+  fireEvent.click(await button(/^Save/));
+  await expect.poll(() => settings).toEqual({ title: "Welcome", rules: "No spam" });
+});
+
+test("a retention rule keeps the ages that weren't edited", async () => {
+  stored = { rules: [{ level: "channel", message_days: 300, file_days: 100 }] };
+  render(() => <RetentionEditor target={retentionOf("channel", TEXT)} />);
+  type(await screen.findByDisplayValue("300"), "400");
+  stored = { rules: [{ level: "channel", message_days: 300, file_days: 200 }] };
+  fireEvent.click(screen.getAllByRole("button").at(-1) as HTMLElement);
+  await expect.poll(() => writes).toMatchObject([{ message_days: 400, file_days: 200 }]);
+});
+
+test("an AutoMod rule keeps the lists that weren't edited", async () => {
+  const initial = { name: "Words", trigger_metadata: { keyword_filter: ["a"], allow_list: ["b"] } } as RuleForm;
+  stored = { trigger_metadata: { keyword_filter: ["a"], allow_list: ["c"] } };
+  await editRule(GUILD, "1", initial, { ...initial, trigger_metadata: { ...initial.trigger_metadata, keyword_filter: ["d"] } });
+  expect(writes).toEqual([{ trigger_metadata: { keyword_filter: ["d"], allow_list: ["c"] } }]);
+});
+
+test("a sticker's edit sends only its changes, and no two stickers or sounds get one name", async () => {
+  const form = { name: "Kiln", description: "", tags: "fire" };
+  receive("GUILD_STICKERS_UPDATE", { guild_id: GUILD, stickers: [{ id: "1", ...form }] });
+  receive("GUILD_SOUNDBOARD_SOUND_CREATE", { guild_id: GUILD, sound_id: "1", name: "Gong" });
+  await expect(createSticker(GUILD, { ...form, name: "kiln" }, new Blob())).rejects.toThrow("already in use");
+  await expect(changeSticker(GUILD, "2", { ...form, name: "Pot" }, form)).rejects.toThrow("already in use");
+  await expect(changeSound(GUILD, "2", { name: "Gong" })).rejects.toThrow("already in use");
+  await changeSticker(GUILD, "1", form, { ...form, name: "KILN" });
+  expect(writes).toEqual([{ name: "KILN" }]);
+});
+
+test("an emoji can't take another's name", async () => {
+  stored = [
+    { id: "1", name: "kiln" },
+    { id: "2", name: "pot" },
+  ];
+  render(() => <Emojis guildId={GUILD} />);
+  fireEvent.click(await button(/Rename.*pot/));
+  for (const name of ["kiln", "vase"]) {
+    type(screen.getByRole("textbox"), name);
+    fireEvent.click(await button(/^Save/));
+  }
+  await expect.poll(() => writes).toEqual([{ name: "vase" }]);
+});
+
+test("a form whose load failed has no fields", async () => {
+  stored = undefined;
+  render(() => <Vanity guildId={GUILD} />);
+  await button("Try again");
+  expect(screen.queryByRole("textbox")).toBeNull();
+});
+
+test.each([
+  ["earlier", [], () => {}],
+  ["just now", [message(M1)], () => receive("MESSAGE_DELETE", { id: M1, channel_id: TEXT })],
+])("a report doesn't offer to delete a message that was deleted %s", async (_, nearest, happen) => {
+  stored = nearest;
+  render(() => <Measures guildId={GUILD} channelId={TEXT} messageId={M1} />);
+  screen.getByText("Delete message");
+  happen();
+  await screen.findByText("No longer in the channel");
+  expect(screen.queryByText("Delete message")).toBeNull();
+});
