@@ -1,5 +1,6 @@
 """Walks through the main screens of the demo community, on one device."""
 
+import asyncio
 import json
 import re
 from collections.abc import AsyncIterator
@@ -11,6 +12,7 @@ from playwright.async_api import Browser, Locator
 from tests.demo.community import Demo
 from tests.demo.content import MEMBER, OWNER
 from tests.support.e2e.browser import WebUser, navigate, wait_for_history
+from tests.support.e2e.input_devices import DOUBLE_CLICK_PAUSE_MS, DOUBLE_TAP_S
 from tests.support.e2e.phone import KEYBOARD
 from tests.support.harness import Server
 from tests.support.paths import ROOT
@@ -110,8 +112,16 @@ class Tour:
         return self.page.get_by_role(role, name=re.compile(f"^({names})")).first
 
     async def _press(self, control: Locator) -> None:
-        """Tap on a touch screen, where a mouse would leave hover styles behind."""
-        await (control.tap() if self._device.has_touch else control.click())
+        """Double-click, which must do what one click does.
+
+        A touch screen gets a tap, because a mouse would leave hover styles behind.
+        """
+        if self._device.has_touch:
+            await control.tap()
+            # Another tap on this spot would be taken for a double tap.
+            await asyncio.sleep(DOUBLE_TAP_S)
+        else:
+            await control.dblclick(delay=DOUBLE_CLICK_PAUSE_MS)
 
     async def _open(self, channel: str) -> None:
         await navigate(self.page, self._demo.path(channel))

@@ -13,6 +13,7 @@ from playwright.async_api import Browser, Page, expect
 
 from tests.support.e2e.accessibility import Inspector
 from tests.support.e2e.browser import WebUser, navigate, wait_for_history, wait_indexed
+from tests.support.e2e.input_devices import double_clicks
 from tests.support.e2e.layout import find_layout_faults
 from tests.support.e2e.phone import open_tab
 from tests.support.harness import PASSWORD, Client, Server
@@ -23,6 +24,12 @@ GENERAL = re.compile("^general(, draft)?$")
 """The link to the channel, in which another test may have left a draft."""
 
 WIDTHS = {"wide": (1440, "dark"), "middle": (1024, "light"), "narrow": (390, "light")}
+
+
+@pytest.fixture(autouse=True)
+def _double_clicks(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The walk also proves that a second click does nothing on any of these screens."""
+    double_clicks(monkeypatch)
 
 
 async def _fill(ann: Client, bob: Client) -> tuple[str, str]:

@@ -21,6 +21,9 @@ FURTHEST = 150
 DOUBLE_TAP_S = 0.35
 """The client takes two taps on one spot within this time for one."""
 
+DOUBLE_CLICK_PAUSE_MS = 40
+"""Lets the first click change the screen under the second."""
+
 NEXT_KEY = """element => {
   const stop = "a, button, input, select, textarea, summary, article, [tabindex], [role^=menuitem]";
   const target = element.closest(stop), active = document.activeElement;
@@ -115,6 +118,18 @@ def pace_taps(monkeypatch: pytest.MonkeyPatch) -> None:
         ready_at = time.monotonic() + DOUBLE_TAP_S
 
     monkeypatch.setattr(Locator, "tap", paced)
+
+
+def double_clicks(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Make each left click a double click until the test ends. It must do what one click does."""
+    click = Locator.click
+
+    async def twice(target: Locator, **options: Any) -> None:
+        if options.get("button", "left") == "left":
+            options |= {"click_count": 2, "delay": DOUBLE_CLICK_PAUSE_MS}
+        await click(target, **options)
+
+    monkeypatch.setattr(Locator, "click", twice)
 
 
 def replace_mouse(device: str, monkeypatch: pytest.MonkeyPatch) -> None:
