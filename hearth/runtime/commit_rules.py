@@ -16,7 +16,12 @@ from hearth.runtime.change import Change
 from hearth.runtime.follow_ups import run_after
 from hearth.runtime.moderation.notices import notify_affected_users
 from hearth.runtime.moderation.offboarding import offboard
-from hearth.runtime.moderation.role_menus import give_auto_role_on_release, stale_reaction_steps
+from hearth.runtime.moderation.role_menus import (
+    give_auto_role_on_release,
+    outdated_menu_steps,
+    stale_reaction_steps,
+    without_copied_names,
+)
 from hearth.runtime.moderation.undo import record_commit
 from hearth.runtime.outbox import Step
 from hearth.runtime.runtime import Runtime
@@ -58,10 +63,13 @@ async def _greet_members(runtime: Runtime, change: Change) -> None:
         change.job_steps += greeting_steps(call.before, change.save, change.store_only)
 
 
-async def _remove_stale_menu_reactions(runtime: Runtime, change: Change) -> None:
+async def _update_role_menus(runtime: Runtime, change: Change) -> None:
     if call := change.call:
-        steps = stale_reaction_steps(call.before, change.save, change.removed, call.message_id)
-        change.job_steps += steps
+        change.save = [*change.save, *without_copied_names(call.before, change.save)]
+        for find_steps in outdated_menu_steps, stale_reaction_steps:
+            change.job_steps += find_steps(
+                call.before, change.save, change.removed, call.message_id
+            )
 
 
 async def _add_audit_entries(runtime: Runtime, change: Change) -> None:
@@ -111,7 +119,7 @@ COMMIT_RULES: Sequence[Callable[[Runtime, Change], Awaitable[None]]] = (
     _offboard_members,
     # The rest needs the final members and channels.
     _greet_members,
-    _remove_stale_menu_reactions,
+    _update_role_menus,
     notify_affected_users,
     _add_audit_entries,
     _update_voice_rooms,

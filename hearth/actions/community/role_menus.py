@@ -1,33 +1,18 @@
 """Setting up role menus: messages whose buttons or reactions give roles."""
 
-from msgspec.structs import replace
-
 from hearth.actions.community.welcome_settings import FieldPath, WelcomeValidator
 from hearth.actions.guilds.roles import require_role_below_caller
 from hearth.actions.messages.automod import screen_texts
-from hearth.actions.messages.edit import post_change
-from hearth.actions.messages.render import (
-    get_referenced_message,
-    load_message,
-    load_message_users,
-    require_message,
-    try_fetch_message,
-)
-from hearth.actions.messages.role_menus import seed_reactions
+from hearth.actions.messages.render import load_message, try_fetch_message
+from hearth.actions.messages.role_menu_sync import sync_role_menu
 from hearth.core.bots.components.forms import ComponentEmoji
 from hearth.core.community.role_menus.assignable import (
     find_role_problem,
     role_form_problem,
     self_assignable_roles,
 )
-from hearth.core.community.role_menus.buttons import (
-    can_show_buttons,
-    has_buttons,
-    with_buttons,
-    without_buttons,
-)
+from hearth.core.community.role_menus.buttons import can_show_buttons, default_label, has_buttons
 from hearth.core.community.role_menus.models import (
-    MAX_LABEL_LENGTH,
     MAX_ROLE_MENUS,
     MenuOption,
     MenuOptionObject,
@@ -46,8 +31,7 @@ from hearth.core.errors import (
     missing_permissions,
 )
 from hearth.core.guilds.audit_log import AuditAction
-from hearth.core.messages.events import MessageUpdate
-from hearth.core.messages.log import EntryKind, LogEntry, MarkCount, MessageMarks
+from hearth.core.messages.log import MarkCount, MessageMarks
 from hearth.core.messages.models import USER_MESSAGE_TYPES, Message
 from hearth.core.messages.reactions import (
     MAX_MESSAGE_REACTIONS,
@@ -56,13 +40,11 @@ from hearth.core.messages.reactions import (
     emoji_from_mark,
     reaction_emoji_object,
 )
-from hearth.core.messages.record import encode_record
 from hearth.core.operations import operation
 from hearth.core.patch import FieldChange
 from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
-from hearth.runtime.moderation.role_menus import find_offer_problems
-from hearth.runtime.outbox import Step
+from hearth.runtime.moderation.role_menus import find_offer_problems, menu_sync_step
 from hearth.runtime.scopes import AuditDraft, ChannelScope, GuildScope, MessageScope
 
 
@@ -85,7 +67,7 @@ async def put_role_menu(scope: MessageScope, message_id: int, body: RoleMenuPut)
     """Add a role menu to a message, or replace its menu. It then gives roles in the caller's name.
 
     The caller needs MANAGE_ROLES in the guild. Someone else's message also needs MANAGE_MESSAGES,
-    or ADD_REACTIONS for a menu with reactions.
+    or ADD_REACTIONS for a menu whose emojis nobody has reacted with yet.
     """
     guild_id, menus = scope.guild.id, scope.snapshot.role_menus
     # In a channel's overwrite, this bit only means "manage permissions".
@@ -101,7 +83,8 @@ async def put_role_menu(scope: MessageScope, message_id: int, body: RoleMenuPut)
         raise ApiError(TOO_MANY_ROLE_MENUS)
     if before is not None:
         _require_rank(scope, before)
-    if message.author_id != scope.caller.user_id:
+    is_foreign = message.author_id != scope.caller.user_id
+    if is_foreign:
         _require_foreign_message_access(scope, body)
 
     tallies = await _load_tallies(scope, scope.channel.id, message_id)
@@ -117,12 +100,14 @@ async def put_role_menu(scope: MessageScope, message_id: int, body: RoleMenuPut)
     if menu.has_buttons:
         await _check_buttons(scope, message, before, menu)
     else:
-        _check_reactions(menu, tallies)
+        _check_reactions(before, menu, tallies)
+    if is_foreign and _adopts_reactions(before, menu, tallies):
+        scope.require(P.MANAGE_MESSAGES)
 
     if menu == before:  # Saving again repairs the message.
         await sync_role_menu(scope, message_id)
     else:
-        await scope.commit(save=[menu], audit=[_audit(before, menu)], then=[_sync_step(menu)])
+        await scope.commit(save=[menu], audit=[_audit(before, menu)], then=[menu_sync_step(menu)])
     return await _render_menu(scope, menu)
 
 
@@ -139,7 +124,7 @@ async def delete_role_menu(scope: GuildScope, message_id: int) -> None:
     if menu is None or not _can_see(scope, menu):
         raise ApiError(UNKNOWN_MESSAGE)
     _require_rank(scope, menu)
-    await scope.commit(delete=[menu], audit=[_audit(menu, None)], then=[_sync_step(menu)])
+    await scope.commit(delete=[menu], audit=[_audit(menu, None)], then=[menu_sync_step(menu)])
 
 
 def _require_rank(scope: GuildScope, menu: RoleMenu) -> None:
@@ -156,28 +141,6 @@ def _require_foreign_message_access(scope: ChannelScope, body: RoleMenuPut) -> N
         scope.require(P.MANAGE_MESSAGES)
     else:
         scope.require(P.ADD_REACTIONS)
-
-
-def _sync_step(menu: RoleMenu) -> Step:
-    return Step("sync_role_menu", {"channel_id": menu.channel_id, "message_id": menu.id})
-
-
-@operation()
-async def sync_role_menu(scope: ChannelScope, message_id: int) -> None:
-    """Give a message the buttons or reactions of its current menu, and remove any others."""
-    message = await load_message(scope, message_id)
-    await load_message_users(scope.runtime, [message, get_referenced_message(scope, message)])
-    # Nothing awaits from here until the update is queued, so no edit is lost.
-    message = require_message(scope, message_id)
-    menu = (scope.aggregate.snapshot or scope.snapshot).role_menus.get(message_id)
-    if menu is not None and menu.has_buttons:
-        after = replace(message, components=with_buttons(message, menu))
-    else:
-        after = replace(message, components=without_buttons(message))
-    if after != message:
-        entry = LogEntry(EntryKind.UPDATE, after.channel_id, after.id, encode_record(after))
-        await post_change(scope, entry, MessageUpdate(after, get_referenced_message(scope, after)))
-    await seed_reactions(scope, message_id)
 
 
 def _build_options(
@@ -207,8 +170,8 @@ def _build_options(
             if emoji is None or any(option.emoji == emoji for option in options):
                 text = "Give each role an emoji of its own."
                 validator.problems.append((path, "EMOJI_REQUIRED", text))
-        elif not label:
-            label = snapshot.roles[form.role_id].name[:MAX_LABEL_LENGTH]
+        elif label == default_label(snapshot.roles[form.role_id]):
+            label = ""  # It then follows the role's name.
         options.append(MenuOption(role_id=form.role_id, emoji=emoji, label=label))
     validator.raise_if_invalid()
     return tuple(options)
@@ -229,19 +192,28 @@ def _resolve_emoji(
 async def _check_buttons(
     scope: ChannelScope, message: Message, before: RoleMenu | None, menu: RoleMenu
 ) -> None:
-    if not can_show_buttons(message, menu):
+    if not can_show_buttons(message, menu, scope.snapshot.roles):
         text = "This message has no room for these buttons. Use reactions, or post a new message."
         raise invalid_form((("style",), "BUTTONS_UNAVAILABLE", text))
     old = [option.label for option in before.options] if before else []
     await screen_texts(scope, scope.channel, *(option.label for option in menu.options), old=old)
 
 
-def _check_reactions(menu: RoleMenu, tallies: list[MarkCount]) -> None:
+def _check_reactions(before: RoleMenu | None, menu: RoleMenu, tallies: list[MarkCount]) -> None:
     """Raise 30010 unless the menu's emojis fit beside those that members have reacted with."""
     names = {tally.name for tally in tallies if tally.count > 1 or not tally.mine}
-    names.update(emoji.mark for emoji in menu.reactions.values())
-    if len(names) > MAX_MESSAGE_REACTIONS:
+    if len(names - _marks_of(before) | _marks_of(menu)) > MAX_MESSAGE_REACTIONS:
         raise ApiError(MAX_REACTIONS)
+
+
+def _adopts_reactions(before: RoleMenu | None, menu: RoleMenu, tallies: list[MarkCount]) -> bool:
+    """Return whether a menu takes an emoji that people have reacted with, which removes theirs."""
+    added = _marks_of(menu) - _marks_of(before)
+    return any(tally.name in added for tally in tallies)
+
+
+def _marks_of(menu: RoleMenu | None) -> set[bytes]:
+    return set() if menu is None else {emoji.mark for emoji in menu.reactions.values()}
 
 
 async def _load_tallies(scope: GuildScope, channel_id: int, message_id: int) -> list[MarkCount]:
@@ -286,12 +258,14 @@ async def _find_message_problem(scope: GuildScope, menu: RoleMenu) -> MessagePro
         is_complete = has_buttons(message, menu)
     else:
         names = {tally.name for tally in await _load_tallies(scope, menu.channel_id, menu.id)}
-        is_complete = all(emoji.mark in names for emoji in menu.reactions.values())
+        is_complete = names >= _marks_of(menu)
     return None if is_complete else "controls_missing"
 
 
 async def _render_menu(scope: GuildScope, menu: RoleMenu) -> RoleMenuObject:
     await scope.runtime.load.yield_if_due(low_priority=False)
+    # A deleted role stays in the stored menu for its undo. It shows only if no other is left.
+    menu = menu.limited_to(scope.snapshot.roles) or menu
     problems = await find_offer_problems(
         scope.runtime, scope.snapshot, menu.author_id, menu.role_ids
     )

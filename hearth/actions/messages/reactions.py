@@ -1,7 +1,8 @@
 """Reactions to messages (Discord reference, "Message resource", from "Create Reaction")."""
 
 from hearth.actions.messages.render import fetch_message, load_message
-from hearth.actions.messages.role_menus import pick_by_reaction, seed_reactions
+from hearth.actions.messages.role_menu_sync import seed_reactions
+from hearth.actions.messages.role_menus import pick_by_reaction
 from hearth.actions.messages.thread_activity import require_unlocked
 from hearth.core.errors import (
     MAX_REACTIONS,

@@ -13,6 +13,7 @@ from copy import copy
 
 from msgspec import UNSET, UnsetType
 
+from hearth.core.community.role_menus.legend import reaction_role_objects
 from hearth.core.errors import UNKNOWN_MESSAGE, ApiError, missing_permissions
 from hearth.core.messages.events import is_author_or_mentioned
 from hearth.core.messages.files.shared_links import has_file_links
@@ -226,9 +227,11 @@ async def render_messages(
     cached_users = {i: user for i in authors if (user := runtime.cached_user(i)) is not None}
     if is_unrestricted and len(cached_users) == len(authors):
         # Fast path for most pages: plain messages come from a cache of encoded JSON.
+        menus = scope.snapshot.role_menus
         return [
             message_json(message, cached_users.get(message.author_id, WEBHOOK_AUTHOR))
             if message.id not in marks_by_id
+            and message.id not in menus
             and not message.attachments
             and not has_file_links(message)
             else _add_marks(
@@ -328,7 +331,8 @@ def poll_votes(poll: Poll, attached: MessageMarks | None) -> tuple[list[int], li
 def _add_marks(
     scope: GuildScope, message: Message, rendered: MessageObject, attached: MessageMarks | None
 ) -> MessageObject:
-    """Add the pin, the reactions and the votes of a message, if it has any."""
+    """Add the pin, the reactions with their roles, and the votes of a message, if it has any."""
+    rendered.reaction_roles = reaction_role_objects(scope.snapshot, message.id)
     if attached is None:
         return rendered
     if message.poll is not None and rendered.poll:

@@ -1,7 +1,7 @@
 """Members pick roles from a menu, and its reactions follow their roles."""
 
 import asyncio
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -10,6 +10,7 @@ from hearth.actions.messages.automod import screen_profile
 from hearth.actions.messages.render import load_message
 from hearth.core.community.role_menus.models import ChangedRoles, RoleMenu
 from hearth.core.errors import ROLE_UNAVAILABLE, ApiError
+from hearth.core.events.base import Event
 from hearth.core.guilds.events import GuildMemberUpdate
 from hearth.core.messages.events import ReactionAdd, ReactionRemove
 from hearth.core.messages.log import (
@@ -58,7 +59,12 @@ async def pick_by_reaction(
     if role_id is None or scope.caller.kind != "user":
         return False
     if not is_wanted and not await _can_drop(scope, menu, role_id):
-        return False  # Everyone may take back a reaction, even if the role must stay.
+        # Everyone may take back a reaction, even if the role must stay. A holder who has none
+        # asks for nothing but to drop the role, and learns why they can't.
+        own = await load_reactions_by(scope, menu.id, scope.caller.user_id)
+        has_reacted = any(other.mark == emoji.mark for other in own)
+        if has_reacted or role_id not in scope.require_human().roles:
+            return False
     await pick_role(scope, menu.id, RoleMenuPick(role_id, is_wanted))
     return True
 
@@ -110,28 +116,18 @@ async def sync_picked_reactions(scope: ChannelScope, message_id: int, body: Chan
     message = await load_message(scope, message_id)
     for user_id, role_ids in body.role_ids.items():
         await scope.runtime.load.yield_if_due(low_priority=False)
-        present = await _load_reactions_by(scope, message_id, user_id)
+        present = await load_reactions_by(scope, message_id, user_id)
         snapshot = scope.aggregate.snapshot or scope.snapshot
         member = snapshot.members.get(user_id)
-        # A deleted role keeps its reactions, because an undo gives it back to its members.
         existing = snapshot.roles.keys() & role_ids
         offered = {id: emoji for id, emoji in menu.reactions.items() if id in existing}
         wanted = [emoji for id, emoji in offered.items() if member and id in member.roles]
         names = {emoji.mark for emoji in offered.values()}
         stale = [emoji for emoji in present if emoji.mark in names]
-        await _replace_reactions(scope, message, user_id, stale, wanted)
+        await replace_reactions(scope, message, user_id, stale, wanted)
 
 
-async def seed_reactions(scope: ChannelScope, message_id: int) -> None:
-    """React with a menu's emojis in the guild's name, so that members have something to click."""
-    message = await load_message(scope, message_id)
-    present = await _load_reactions_by(scope, message_id, scope.guild.id)
-    menu = (scope.aggregate.snapshot or scope.snapshot).role_menus.get(message_id)
-    wanted = [] if menu is None else [*menu.reactions.values()]
-    await _replace_reactions(scope, message, scope.guild.id, present, wanted)
-
-
-async def _load_reactions_by(
+async def load_reactions_by(
     scope: ChannelScope, message_id: int, user_id: int
 ) -> list[ReactionEmoji]:
     """Return the emojis with which a user has reacted to a message."""
@@ -143,7 +139,7 @@ async def _load_reactions_by(
     ]
 
 
-async def _replace_reactions(
+async def replace_reactions(
     scope: ChannelScope,
     message: Message,
     user_id: int,
@@ -151,29 +147,35 @@ async def _replace_reactions(
     after: Collection[ReactionEmoji],
 ) -> None:
     """Remove and add a user's reactions, so that those `before` become those `after`."""
-    runtime, place = scope.runtime, (message.channel_id, message.id)
+    place = message.channel_id, message.id
     member = (scope.aggregate.snapshot or scope.snapshot).members.get(user_id)
     old, new = ({emoji.mark: emoji for emoji in emojis} for emojis in (before, after))
+    changes: list[tuple[LogEntry, Event]] = []
+    for name, emoji in old.items():
+        if name not in new:
+            entry = LogEntry(EntryKind.UNMARK, *place, name=name, user_id=user_id)
+            changes.append((entry, ReactionRemove(*place, user_id, emoji)))
+    for name, emoji in new.items():
+        if name not in old:
+            entry = LogEntry(
+                EntryKind.MARK,
+                *place,
+                name=name,
+                user_id=user_id,
+                at_ms=scope.runtime.wall_ms(),
+                limit=MAX_MESSAGE_REACTIONS,
+                label=emoji.label,
+            )
+            changes.append((entry, ReactionAdd(*place, user_id, emoji, message.author_id, member)))
+    await append_marks(scope, changes)
+
+
+async def append_marks(scope: ChannelScope, changes: Iterable[tuple[LogEntry, Event]]) -> None:
+    """Store changes to reactions together, and skip those that have nothing left to do."""
     posted: list[asyncio.Future[None]] = []
     try:
-        for name, emoji in old.items():
-            if name not in new:
-                entry = LogEntry(EntryKind.UNMARK, *place, name=name, user_id=user_id)
-                removal = ReactionRemove(*place, user_id, emoji)
-                posted.append(runtime.append(scope.aggregate, entry, removal))
-        for name, emoji in new.items():
-            if name not in old:
-                entry = LogEntry(
-                    EntryKind.MARK,
-                    *place,
-                    name=name,
-                    user_id=user_id,
-                    at_ms=runtime.wall_ms(),
-                    limit=MAX_MESSAGE_REACTIONS,
-                    label=emoji.label,
-                )
-                addition = ReactionAdd(*place, user_id, emoji, message.author_id, member)
-                posted.append(runtime.append(scope.aggregate, entry, addition))
+        for entry, event in changes:
+            posted.append(scope.runtime.append(scope.aggregate, entry, event))
     finally:
         outcomes = await asyncio.gather(*posted, return_exceptions=True)
     for outcome in outcomes:

@@ -5,6 +5,7 @@ from typing import Any
 
 from msgspec import UNSET, UnsetType
 
+from hearth.core.community.role_menus.legend import reaction_role_objects
 from hearth.core.events.base import (
     USERS_ONLY_INTENT,
     Event,
@@ -134,6 +135,8 @@ class MessageUpdate(MessageCreate):
         )
         # Read the pin now: it may have been set while the edit was written to the disk.
         rendered.pinned = context.pinned(self.message.channel_id, self.message.id)
+        assert context.snapshot is not None
+        rendered.reaction_roles = reaction_role_objects(context.snapshot, self.message.id)
         _hide_open_poll_results(rendered)
         return rendered
 

@@ -44,7 +44,7 @@ from hearth.core.messages.files.attachments import (
 from hearth.core.messages.forwards import Forward, ForwardedObject, SnapshotObject
 from hearth.core.messages.limits import BOT_MESSAGE_LENGTH, MAX_MESSAGE_LENGTH
 from hearth.core.messages.polls.models import Poll, PollCreate, PollObject, poll_object
-from hearth.core.messages.reactions import ReactionObject
+from hearth.core.messages.reactions import ReactionObject, ReactionRoleObject
 from hearth.core.serialization import (
     Bits,
     Form,
@@ -304,6 +304,8 @@ class MessageObject(Struct, gc=False, kw_only=True):
     """`inbound` if it came from Discord. Any other value says why it isn't on Discord."""
     keeps_unread: bool | UnsetType = UNSET
     """True if sending it left the channel unread. Only the response to its author has this."""
+    reaction_roles: list[ReactionRoleObject] | UnsetType = UNSET
+    """Present if the message has a role menu, and empty if that has buttons."""
 
 
 NO_EMBEDS = Raw(b"[]")

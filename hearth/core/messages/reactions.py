@@ -59,6 +59,13 @@ class ReactionEmojiObject(Struct, gc=False, kw_only=True):
     animated: bool | UnsetType = UNSET
 
 
+class ReactionRoleObject(Struct, gc=False, kw_only=True):
+    """The role that a reaction gives in a role menu."""
+
+    emoji: ReactionEmojiObject
+    role_id: str
+
+
 class CountDetailsObject(Struct, gc=False, kw_only=True):
     """The number of reactions by kind. Super reactions do not exist."""
 

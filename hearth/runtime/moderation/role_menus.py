@@ -9,12 +9,14 @@ from msgspec.structs import replace
 
 from hearth.core.commits import Entity
 from hearth.core.community.role_menus.assignable import find_role_problem, self_assignable_roles
+from hearth.core.community.role_menus.buttons import default_label
 from hearth.core.community.role_menus.models import ChangedRoles, OfferProblem, RoleMenu
 from hearth.core.events.base import Event
 from hearth.core.guilds.events import GuildMemberUpdate
 from hearth.core.guilds.member_table import peek_member
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Snapshot
+from hearth.core.guilds.roles import Role
 from hearth.core.permissions import P, resolve_permissions
 from hearth.runtime.outbox import Step
 from hearth.runtime.runtime import Runtime
@@ -84,6 +86,49 @@ async def give_auto_role_on_release(
         for event in events
     ]
     return save, events
+
+
+def menu_sync_step(menu: RoleMenu) -> Step:
+    """Return the step that makes a message's buttons and reactions match its menu."""
+    return Step("sync_role_menu", {"channel_id": menu.channel_id, "message_id": menu.id})
+
+
+def outdated_menu_steps(
+    before: Snapshot, save: Sequence[Entity], removed: Sequence[Entity], edited_id: object
+) -> list[Step]:
+    """Return the steps for the menus that a commit changes, or whose roles come, go or are renamed.
+
+    `edited_id` is the ID of the call's message, whose menu the call updates by itself.
+    """
+    menus = {item.id: item for item in save if type(item) is RoleMenu}
+    role_ids = {item.id for item in removed if type(item) is Role}
+    for role in save if before.role_menus else ():
+        if type(role) is Role:
+            old = before.roles.get(role.id)
+            if old is None or old.name != role.name:
+                role_ids.add(role.id)
+    for menu in before.role_menus.values() if role_ids else ():
+        if not role_ids.isdisjoint(menu.role_ids):
+            menus[menu.id] = menu
+    return [menu_sync_step(menu) for menu in menus.values() if menu.id != edited_id]
+
+
+def without_copied_names(before: Snapshot, save: Sequence[Entity]) -> list[RoleMenu]:
+    """Return the menus with a label that repeats the former name of a renamed role, without it."""
+    former = {
+        role.id: default_label(old)
+        for role in (save if before.role_menus else ())
+        if type(role) is Role and (old := before.roles.get(role.id)) and old.name != role.name
+    }
+    menus: list[RoleMenu] = []
+    for menu in before.role_menus.values() if former else ():
+        options = tuple(
+            replace(option, label="") if option.label == former.get(option.role_id) else option
+            for option in menu.options
+        )
+        if options != menu.options:
+            menus.append(replace(menu, options=options))
+    return menus
 
 
 def reaction_sync_step(menu: RoleMenu, role_ids: dict[int, list[int]]) -> Step:

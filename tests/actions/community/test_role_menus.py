@@ -75,6 +75,14 @@ class Menu:
         rows = (await self.call("get_message", ANN))["components"]
         return [button["label"] for row in rows for button in row["components"]]
 
+    async def legend(self) -> dict[str, int]:
+        (message,) = await self.app.call("list_messages", BOB, channel_id=TEXT)
+        return {item["emoji"]["name"]: int(item["role_id"]) for item in message["reaction_roles"]}
+
+    async def settle(self) -> None:
+        await self.app.run_job(drain_outbox)
+        await self.app.leader.tasks.wait("follow-up")
+
     async def problems(self) -> list[str | None]:
         (menu,) = await call_in_guild(self.app, "list_role_menus")
         return [menu["problem"], *(option["problem"] for option in menu["options"])]
@@ -138,7 +146,6 @@ async def test_a_plain_click_toggles_once_for_each_key(app: AppHarness) -> None:
         ("permission", "role_too_powerful"),
         ("overwrite", "role_too_powerful"),
         ("moved", "role_too_high"),
-        ("deleted", "role_unknown"),
         ("demoted", "author_not_allowed"),
         ("held", "author_not_allowed"),
         ("suspended", "author_not_allowed"),
@@ -159,8 +166,6 @@ async def test_each_pick_checks_the_rule(app: AppHarness, change: str, problem: 
             await call_in_guild(
                 app, "bulk_update_guild_roles", ANN, [{"id": menu.red, "position": 9}]
             )
-        case "deleted":
-            await call_in_guild(app, "delete_guild_role", role_id=menu.red)
         case "demoted":
             await set_mod_permissions(app, 0)
         case "held":
@@ -175,6 +180,9 @@ async def test_each_pick_checks_the_rule(app: AppHarness, change: str, problem: 
     roles = await menu.roles(ANN)
     await menu.pick(menu.red, ANN, on=False)
     assert (await menu.roles(ANN), await menu.reactions()) == (roles, {RED: 1, BLUE: 1})
+    with pytest.raises(errors.ApiError, match="isn't available"):  # Only the role is left to drop.
+        await menu.pick(menu.red, ANN, on=False)
+    await menu.pick(menu.red, BOB, on=False)
     if is_author:
         await menu.save(ANN)
     await menu.pick(menu.blue)
@@ -227,8 +235,7 @@ async def test_losing_a_role_elsewhere_removes_its_reaction(app: AppHarness, way
             await call_in_guild(app, "leave_guild", BOB)
         case _:
             await call_in_guild(app, "ban_user_from_guild", ANN, {}, user_id=BOB)
-    await app.run_job(drain_outbox)
-    await app.leader.tasks.wait("follow-up")
+    await menu.settle()
     assert await menu.reactions() == {RED: 2, BLUE: 1 if way in ("leave", "ban") else 2}
 
 
@@ -271,6 +278,102 @@ async def test_the_message_follows_its_menu(app: AppHarness) -> None:
     log = await call_in_guild(app, "list_guild_audit_log_entries", query={"action_type": "1"})
     actions = [entry["changes"][0]["new_value"] for entry in log["audit_log_entries"]]
     assert actions == ["deleted", "updated", "updated", "created"]
+
+
+async def test_the_legend_is_that_of_the_menu_whoever_saved_it(app: AppHarness) -> None:
+    menu = await create_menu(app, "buttons")
+    assert await menu.legend() == {}
+    await menu.save(ANN, style="reactions")
+    assert await menu.legend() == {RED: menu.red, BLUE: menu.blue}
+    app.take_events()
+    await menu.save(
+        ANN, style="reactions", options=[{"role_id": menu.blue, "emoji": {"name": RED}}]
+    )
+    assert "MESSAGE_UPDATE" in app.take_events()
+    assert await menu.legend() == {RED: menu.blue}
+    await call_in_guild(app, "delete_role_menu", message_id=menu.id)
+    message = await menu.call("get_message", BOB)
+    assert (message["content"], "reaction_roles" in message) == ("Pick", False)
+
+
+@pytest.mark.parametrize("change", ["option", "style", "menu"])
+async def test_an_emoji_that_gives_nothing_any_more_goes(app: AppHarness, change: str) -> None:
+    menu = await create_menu(app, "reactions")
+    await menu.pick(menu.red)
+    await menu.call("add_my_message_reaction", BOB, emoji_name="👍")
+    match change:
+        case "option":
+            await menu.save(options=menu.body()["options"][1:])
+        case "style":
+            await menu.save(style="buttons")
+        case _:
+            await call_in_guild(app, "delete_role_menu", message_id=menu.id)
+    assert await menu.reactions() == {"👍": 1} | ({BLUE: 1} if change == "option" else {})
+    assert await menu.roles() == {menu.red}
+
+
+async def test_an_emoji_with_a_new_role_keeps_only_its_holders(app: AppHarness) -> None:
+    menu = await create_menu(app, "reactions")
+    for who in ANN, BOB:
+        await menu.pick(menu.red, who)
+    green = await create_role(app, "green", ANN)
+    await menu.save(options=[{"role_id": green, "emoji": {"name": RED}}])
+    reactors = await menu.call("list_message_reactions_by_emoji", BOB, emoji_name=RED)
+    assert {int(user["id"]) for user in reactors} == {GUILD, ANN}
+    assert await menu.roles() == {menu.red}
+
+
+async def test_earlier_reactions_are_no_picks_and_only_a_moderator_removes_them(
+    app: AppHarness,
+) -> None:
+    red, blue = await create_role(app, "red"), await create_role(app, "blue", BOB)
+    menu = Menu(app, "reactions", await send_message(app, ANN, "Pick"), red, blue)
+    for role_id in red, blue:
+        await menu.pick(role_id)
+    await set_mod_permissions(app, P.MANAGE_ROLES)
+    app.take_events()
+    await app.expect_error(errors.MISSING_PERMISSIONS, "put_role_menu", CAT, menu.body(), **menu.at)
+    await menu.save(ANN)
+    assert (await menu.roles(), await menu.reactions()) == ({blue}, {RED: 1, BLUE: 2})
+    await menu.save(CAT, single_select=True)
+
+
+async def test_a_deleted_role_leaves_its_menus_until_the_undo(menu: Menu) -> None:
+    async def controls() -> list[str]:
+        await menu.settle()
+        return sorted([*await menu.labels(), *await menu.reactions()])
+
+    before = await controls()
+    await menu.pick(menu.red)
+    await call_in_guild(menu.app, "delete_guild_role", role_id=menu.red)
+    assert await controls() == (["blue"] if menu.style == "buttons" else [BLUE])
+    assert menu.red not in (await menu.legend()).values()
+    assert await menu.problems() == [None, None]
+    await undo(menu.app, action_ids=[await last_action(menu.app)])
+    assert (await controls(), await menu.roles()) == (before, {menu.red})
+
+    for role_id in menu.red, menu.blue:
+        await call_in_guild(menu.app, "delete_guild_role", role_id=role_id)
+    assert await controls() == []
+    assert (await menu.problems())[1:] == ["role_unknown", "role_unknown"]
+
+
+@pytest.mark.parametrize("is_copy_stored", [False, True])
+async def test_a_button_follows_its_roles_name_unless_it_has_a_label(
+    app: AppHarness, is_copy_stored: bool
+) -> None:
+    menu = await create_menu(app, "buttons")
+    await menu.save(options=[{"role_id": menu.red}, {"role_id": menu.blue, "label": "Sea"}])
+    if is_copy_stored:  # Earlier releases stored the name as the label.
+        aggregate = await app.leader.load_aggregate(GUILD)
+        stored = (await app.snapshot()).role_menus[menu.id]
+        options = replace(stored.options[0], label="red"), stored.options[1]
+        async with aggregate.call_state.lock:
+            await app.leader.commit(aggregate, save=[replace(stored, options=options)])
+    for role_id in menu.red, menu.blue:
+        await call_in_guild(app, "update_guild_role", ANN, {"name": "new"}, role_id=role_id)
+    await menu.settle()
+    assert await menu.labels() == ["new", "Sea"]
 
 
 @pytest.mark.parametrize("deletion", ["delete_message", "delete_channel"])

@@ -1,6 +1,6 @@
 """Adds a role menu's buttons to a message's components, and removes them."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from itertools import count
 
 from hearth.core.batches import batched
@@ -12,7 +12,8 @@ from hearth.core.bots.components.serialization import (
     walk_stored,
 )
 from hearth.core.bots.components.validation import MAX_ROWS
-from hearth.core.community.role_menus.models import MenuOption, RoleMenu
+from hearth.core.community.role_menus.models import MAX_LABEL_LENGTH, MenuOption, RoleMenu
+from hearth.core.guilds.roles import Role
 from hearth.core.messages.models import Message, MessageFlag
 from hearth.core.serialization import encode
 
@@ -27,7 +28,12 @@ def button_id(role_id: int) -> str:
     return f"{BUTTON_PREFIX}{role_id}"
 
 
-def with_buttons(message: Message, menu: RoleMenu) -> bytes:
+def default_label(role: Role) -> str:
+    """Return the text of a role's button that has no label of its own."""
+    return role.name[:MAX_LABEL_LENGTH]
+
+
+def with_buttons(message: Message, menu: RoleMenu, roles: Mapping[int, Role]) -> bytes:
     """Return a message's components with a menu's buttons.
 
     They replace the controls that are disabled, as those of an imported message are.
@@ -36,7 +42,9 @@ def with_buttons(message: Message, menu: RoleMenu) -> bytes:
     ids = count(max((item["id"] for _, item in walk_stored(kept)), default=0) + 1)
     for options in batched(menu.options, BUTTONS_PER_ROW):
         row: Json = {"type": int(ComponentType.ACTION_ROW), "id": next(ids)}
-        row["components"] = [_build_button(option, next(ids)) for option in options]
+        row["components"] = [
+            _build_button(option, roles[option.role_id], next(ids)) for option in options
+        ]
         kept.append(row)
     return encode(kept)
 
@@ -59,27 +67,26 @@ def has_buttons(message: Message, menu: RoleMenu) -> bool:
     return _live_ids(message) >= {button_id(role_id) for role_id in menu.role_ids}
 
 
-def can_show_buttons(message: Message, menu: RoleMenu) -> bool:
+def can_show_buttons(message: Message, menu: RoleMenu, roles: Mapping[int, Role]) -> bool:
     """Return whether a menu's buttons fit on a message, and take nothing away from a bot."""
     if message.forward is not None or message.flags & MessageFlag.IS_CROSSPOST:
         return False  # A copy has the components of its original.
     if not all(custom_id.startswith(BUTTON_PREFIX) for custom_id in _live_ids(message)):
         return False
-    components = decode_components(with_buttons(message, menu))
+    components = decode_components(with_buttons(message, menu, roles))
     if message.flags & MessageFlag.IS_COMPONENTS_V2:
         return len(list(walk_stored(components))) <= MAX_COMPONENTS
     return len(components) <= MAX_ROWS
 
 
-def _build_button(option: MenuOption, id: int) -> Json:
+def _build_button(option: MenuOption, role: Role, id: int) -> Json:
     button: Json = {
         "type": int(ComponentType.BUTTON),
         "id": id,
         "style": int(ButtonStyle.SECONDARY),
         "custom_id": button_id(option.role_id),
+        "label": option.label or default_label(role),
     }
-    if option.label:
-        button["label"] = option.label
     if emoji := option.emoji:
         button["emoji"] = {"name": emoji.name}
         if emoji.id is not None:

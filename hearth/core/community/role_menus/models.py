@@ -1,8 +1,10 @@
 """Stored, request and response models for role menus and the role for new members."""
 
+from collections.abc import Container
 from typing import Annotated, Literal
 
 from msgspec import Meta, Struct
+from msgspec.structs import replace
 
 from hearth.core.bots.components.forms import ComponentEmoji
 from hearth.core.messages.reactions import ReactionEmoji, ReactionEmojiObject
@@ -26,7 +28,7 @@ MessageProblem = Literal["message_deleted", "controls_missing"]
 
 
 class MenuOption(Struct, frozen=True, gc=False, kw_only=True):
-    """A role in a menu. A reaction needs the emoji, and a button the label."""
+    """A role in a menu. A reaction needs the emoji. An empty label means the role's name."""
 
     role_id: int
     emoji: ReactionEmoji | None = None
@@ -58,6 +60,11 @@ class RoleMenu(Struct, frozen=True, gc=False, kw_only=True):
         if self.has_buttons:
             return {}
         return {option.role_id: option.emoji for option in self.options if option.emoji}
+
+    def limited_to(self, role_ids: Container[int]) -> "RoleMenu | None":
+        """Return the menu with only these roles, or None if it has none of them."""
+        options = tuple(option for option in self.options if option.role_id in role_ids)
+        return replace(self, options=options) if options else None
 
 
 class AutoRole(Struct, frozen=True, gc=False, kw_only=True):
@@ -92,7 +99,10 @@ class RoleMenuPut(Struct, kw_only=True):
 
 
 class MenuOptionObject(Struct, gc=False, kw_only=True):
-    """A role in a menu. With a `problem`, nobody can pick or drop it."""
+    """A role in a menu. With a `problem`, nobody can pick or drop it.
+
+    A button whose `label` is empty shows the role's name.
+    """
 
     role_id: str
     emoji: ReactionEmojiObject | None

@@ -334,7 +334,7 @@ export type FeedObject = { id: string; channel_id: string; name: string; avatar:
 
 export type FeedPatch = { name?: string; channel_id?: string | number; role_id?: string | number | null; tag_id?: string | number | null };
 
-export type FeedPreviewObject = { problem: "disabled" | "invalid_url" | "blocked" | "unreachable" | "certificate" | "forbidden" | "not_found" | "gone" | "busy" | "server_error" | "no_feed" | "too_large" | "too_complex" | "url_lost" | "tag_required" | "rejected" | null; name: string | null; entry: FeedEntryObject | null };
+export type FeedPreviewObject = { problem: "disabled" | "invalid_url" | "blocked" | "unreachable" | "certificate" | "forbidden" | "not_found" | "gone" | "busy" | "server_error" | "no_feed" | "too_large" | "too_complex" | "url_lost" | "tag_required" | "rejected" | "malformed" | "duplicate" | null; name: string | null; entry: FeedEntryObject | null; channel_ids: Array<string> };
 
 export type FieldAnswerForm = { response?: boolean | number | string | null };
 
@@ -368,7 +368,7 @@ export type FoundMemberObject = { guild_id: string; member: MemberObject };
 
 export type FoundMembersObject = { members: Array<FoundMemberObject>; unavailable_ids: Array<string> };
 
-export type FoundMessageObject = { id: string; type: number; channel_id: string; author: UserObject; content: string; timestamp: string; edited_timestamp: string | null; tts: boolean; mention_everyone: boolean; mentions: Array<UserObject>; mention_roles: Array<string>; embeds: Array<EmbedObject>; flags: number; attachments: Array<AttachmentObject>; components: unknown; pinned: boolean; reactions?: Array<ReactionObject>; sticker_items?: Array<StickerItemObject>; nonce?: string | number; message_reference?: MessageReferenceObject; referenced_message?: MessageObject | null; guild_id?: string; member?: PartialMemberObject; channel_type?: number; thread?: ThreadObject; call?: CallRecordObject; webhook_id?: string; application_id?: string; interaction_metadata?: MetadataObject; interaction?: MessageInteractionObject; poll?: PollObject; message_snapshots?: Array<SnapshotObject>; bridge?: string; keeps_unread?: boolean; hit: boolean };
+export type FoundMessageObject = { id: string; type: number; channel_id: string; author: UserObject; content: string; timestamp: string; edited_timestamp: string | null; tts: boolean; mention_everyone: boolean; mentions: Array<UserObject>; mention_roles: Array<string>; embeds: Array<EmbedObject>; flags: number; attachments: Array<AttachmentObject>; components: unknown; pinned: boolean; reactions?: Array<ReactionObject>; sticker_items?: Array<StickerItemObject>; nonce?: string | number; message_reference?: MessageReferenceObject; referenced_message?: MessageObject | null; guild_id?: string; member?: PartialMemberObject; channel_type?: number; thread?: ThreadObject; call?: CallRecordObject; webhook_id?: string; application_id?: string; interaction_metadata?: MetadataObject; interaction?: MessageInteractionObject; poll?: PollObject; message_snapshots?: Array<SnapshotObject>; bridge?: string; keeps_unread?: boolean; reaction_roles?: Array<ReactionRoleObject>; hit: boolean };
 
 export type FoundPostsObject = { threads: Array<ThreadObject>; members: Array<ThreadMemberObject>; has_more: boolean; total_results: number; first_messages?: Array<MessageObject> };
 
@@ -600,7 +600,7 @@ export type MessageEdit = { content?: string | null; embeds?: Array<Embed> | nul
 
 export type MessageInteractionObject = { id: string; type: number; name: string; user: UserObject };
 
-export type MessageObject = { id: string; type: number; channel_id: string; author: UserObject; content: string; timestamp: string; edited_timestamp: string | null; tts: boolean; mention_everyone: boolean; mentions: Array<UserObject>; mention_roles: Array<string>; embeds: Array<EmbedObject>; flags: number; attachments: Array<AttachmentObject>; components: unknown; pinned: boolean; reactions?: Array<ReactionObject>; sticker_items?: Array<StickerItemObject>; nonce?: string | number; message_reference?: MessageReferenceObject; referenced_message?: MessageObject | null; guild_id?: string; member?: PartialMemberObject; channel_type?: number; thread?: ThreadObject; call?: CallRecordObject; webhook_id?: string; application_id?: string; interaction_metadata?: MetadataObject; interaction?: MessageInteractionObject; poll?: PollObject; message_snapshots?: Array<SnapshotObject>; bridge?: string; keeps_unread?: boolean };
+export type MessageObject = { id: string; type: number; channel_id: string; author: UserObject; content: string; timestamp: string; edited_timestamp: string | null; tts: boolean; mention_everyone: boolean; mentions: Array<UserObject>; mention_roles: Array<string>; embeds: Array<EmbedObject>; flags: number; attachments: Array<AttachmentObject>; components: unknown; pinned: boolean; reactions?: Array<ReactionObject>; sticker_items?: Array<StickerItemObject>; nonce?: string | number; message_reference?: MessageReferenceObject; referenced_message?: MessageObject | null; guild_id?: string; member?: PartialMemberObject; channel_type?: number; thread?: ThreadObject; call?: CallRecordObject; webhook_id?: string; application_id?: string; interaction_metadata?: MetadataObject; interaction?: MessageInteractionObject; poll?: PollObject; message_snapshots?: Array<SnapshotObject>; bridge?: string; keeps_unread?: boolean; reaction_roles?: Array<ReactionRoleObject> };
 
 export type MessageReferenceObject = { type: number; channel_id: string; message_id?: string; guild_id?: string };
 
@@ -824,13 +824,15 @@ export type QuoteObject = { id: string; author_id: string; author_name: string; 
 
 export type RadioGroup = { id?: number | null; custom_id: string; options: Array<GroupOption>; required?: boolean | null; type: 21 };
 
-export type RaidProtectionObject = { enabled: boolean; joins_per_minute: number | null; normal: number; limit: number | null; active_until: string | null; invites_closed_until: string | null; waiting: number };
+export type RaidProtectionObject = { enabled: boolean; joins_per_minute: number | null; normal: number; limit: number | null; active_until: string | null; invites_closed_until: string | null; waiting: number; longer_limits: Array<number> };
 
 export type RaidProtectionPatch = { enabled?: boolean; joins_per_minute?: number | null; active?: boolean };
 
 export type ReactionEmojiObject = { id: string | null; name: string | null; animated?: boolean };
 
 export type ReactionObject = { emoji: ReactionEmojiObject; count: number; count_details: CountDetailsObject; me: boolean; me_burst: boolean; burst_colors: Array<unknown> };
+
+export type ReactionRoleObject = { emoji: ReactionEmojiObject; role_id: string };
 
 export type ReasonObject = { reason: string; text: string; subject: string; count: number };
 
