@@ -25,6 +25,7 @@ from hearth.runtime.moderation.role_menus import (
 from hearth.runtime.moderation.undo import record_commit
 from hearth.runtime.outbox import Step
 from hearth.runtime.runtime import Runtime
+from hearth.runtime.succession import pass_on_automations
 
 
 async def _record_for_undo(runtime: Runtime, change: Change) -> None:
@@ -46,6 +47,11 @@ async def _give_auto_role(runtime: Runtime, change: Change) -> None:
         change.save, change.events = await give_auto_role_on_release(
             runtime, call.before, change.save, change.events
         )
+
+
+async def _pass_on_automations(runtime: Runtime, change: Change) -> None:
+    if call := change.call:
+        await pass_on_automations(runtime, change, call)
 
 
 async def _offboard_members(runtime: Runtime, change: Change) -> None:
@@ -116,6 +122,7 @@ COMMIT_RULES: Sequence[Callable[[Runtime, Change], Awaitable[None]]] = (
     _record_for_undo,
     _protect_moderated_room_fields,
     _give_auto_role,
+    _pass_on_automations,
     _offboard_members,
     # The rest needs the final members and channels.
     _greet_members,

@@ -15,6 +15,8 @@ class OwnerAction(Struct, frozen=True, gc=False, kw_only=True):
     user_id: int | None
     at_ms: int
     is_deletion: bool
+    automations: tuple[str, ...] = ()
+    """The fingerprints of the automations that passed on with a transfer."""
 
 
 class OwnerProof(Struct, kw_only=True):

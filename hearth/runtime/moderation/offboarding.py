@@ -106,9 +106,10 @@ async def offboard(
         if webhook.outlives_creator and webhook.user_id in demoted and webhook.id not in deleted_ids
     ]
 
+    saved_bots = {row.bot_id: row for row in save if isinstance(row, Integration)}
     sponsors = {
         added.bot_id: replace(added, is_cap_deferred=False)
-        for added in before.integrations.values()
+        for added in (before.integrations | saved_bots).values()
         if added.is_cap_deferred and added.user_id in affected
     }
     for application, bot in await _owned_bots(runtime, before, save, expelled | demoted):

@@ -67,7 +67,12 @@ copy = MessageCopy(
 erasure = Erasure(user_id=BOB, state=1)
 erased = ErasedMessage(channel_id=CHANNEL, id=958)
 transfer = OwnerAction(
-    id=959, guild_id=GUILD, user_id=BOB, at_ms=1_760_000_000_000, is_deletion=False
+    id=959,
+    guild_id=GUILD,
+    user_id=BOB,
+    at_ms=1_760_000_000_000,
+    is_deletion=False,
+    automations=("5f1c",),
 )
 retention = RetentionRule(
     target_id=-CHANNEL,

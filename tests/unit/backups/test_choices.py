@@ -252,7 +252,7 @@ def test_only_the_recovery_keys_of_known_users_are_added(restore: Restore, tmp_p
 def test_only_a_settled_transfer_loses_its_undo(
     restore: Restore, tmp_path: Path, change: str
 ) -> None:
-    deletion = f"INSERT INTO owner_actions VALUES (8, {GUILD}, {ANN}, 1, 1)"
+    deletion = f"INSERT INTO owner_actions VALUES (8, {GUILD}, {ANN}, 1, 1, '[]')"
     restore(change, before=deletion)
     assert len(read_rows(tmp_path / "older")["owner_actions"]) == 2
 

@@ -40,7 +40,7 @@ KICK = f"{LEAVE} INSERT INTO departures VALUES ({GUILD}, {BOB}, 1, 0, 0, 0, NULL
 GIVE_ROLE = f"UPDATE members SET roles = '[{ROLE}]' WHERE user_id = {BOB};"
 HIDE = (
     f"INSERT INTO deleted_guilds (guild_id) VALUES ({GUILD});"
-    f"INSERT INTO owner_actions VALUES (8, {GUILD}, {ANN}, 1, 1);"
+    f"INSERT INTO owner_actions VALUES (8, {GUILD}, {ANN}, 1, 1, '[]');"
 )
 DELETE_ROLE = f"DELETE FROM roles WHERE id = {ROLE};"
 RENAME = "UPDATE guilds SET name = 'new'; UPDATE channels SET name = 'new';"
@@ -233,7 +233,7 @@ GRANTS = {
     "transfer by a new user": (
         "",
         "INSERT INTO users (id, username) VALUES (5, 'new');"
-        f"INSERT INTO owner_actions VALUES (8, {GUILD}, 5, 1, 0)",
+        f"INSERT INTO owner_actions VALUES (8, {GUILD}, 5, 1, 0, '[]')",
     ),
     "new bot": (
         "CREATE TEMP TABLE added AS SELECT * FROM integrations; DELETE FROM integrations",
@@ -294,7 +294,7 @@ GRANTS = {
         + sanctions(OTHER_GUILD, BOB)
         + f"UPDATE rule SET id = 6, guild_id = {OTHER_GUILD};"
         "INSERT INTO automod_rules SELECT * FROM rule;"
-        f"INSERT INTO owner_actions VALUES (8, {OTHER_GUILD}, {BOB}, 1, 0)",
+        f"INSERT INTO owner_actions VALUES (8, {OTHER_GUILD}, {BOB}, 1, 0, '[]')",
     ),
     "newer user": (
         "",
@@ -552,7 +552,7 @@ def test_damaged_channels_lock_no_dm_and_no_thread(restore: Restore, tmp_path: P
 
 
 def test_only_a_newer_transfer_can_be_taken_back(restore: Restore, tmp_path: Path) -> None:
-    transfer = f"INSERT INTO owner_actions VALUES (8, {GUILD}, {ANN}, 1, 0);"
+    transfer = f"INSERT INTO owner_actions VALUES (8, {GUILD}, {ANN}, 1, 0, '[]');"
     restore("", f"DELETE FROM owner_actions; UPDATE guilds SET owner_id = {BOB}; {transfer}")
     assert select(tmp_path / "older", "SELECT user_id FROM owner_actions") == [(ANN,)]
 

@@ -1,0 +1,116 @@
+"""Passes an owner's automations on to the next owner.
+
+Each acts in the name of a member, and would stop once the former owner has no permissions. This is
+a commit rule, so it covers transfers by the owner or the operator, and their undo.
+"""
+
+from collections.abc import Callable, Sequence
+from hashlib import blake2b
+
+from msgspec.structs import replace
+
+from hearth.core.commits import Entity
+from hearth.core.events.base import Event
+from hearth.core.guilds.models import Guild, Snapshot
+from hearth.core.guilds.ownership import OwnerAction
+from hearth.core.oauth.events import GuildIntegrationsUpdate
+from hearth.core.webhooks.events import WebhooksUpdate
+from hearth.runtime.change import Change, GuildCall
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.user_settings import load_user_settings
+
+
+class _Succession:
+    """Collects the automations that go from one owner to the next, if `may_pass` accepts them."""
+
+    def __init__(self, before: Snapshot, guild: Guild, may_pass: Callable[[str], bool]) -> None:
+        self._before, self._may_pass = before, may_pass
+        self._former_id, self._heir_id = before.required_guild.owner_id, guild.owner_id
+        self.guild = guild
+        self.save: list[Entity] = []
+        self.events: list[Event] = []
+        self.fingerprints: list[str] = []
+
+    def _claim(self, author_id: int | None, *settings: object) -> bool:
+        """Return whether an automation passes on, and remember the settings that it has now."""
+        fingerprint = blake2b(repr(settings).encode(), digest_size=12).hexdigest()
+        if author_id != self._former_id or not self._may_pass(fingerprint):
+            return False
+        self.fingerprints.append(fingerprint)
+        return True
+
+    def pass_roles(self) -> None:
+        """Pass on role menus and the role for new members. Each use still checks the role."""
+        for menu in self._before.role_menus.values():
+            if self._claim(menu.author_id, "menu", menu.id, menu.role_ids):
+                self.save.append(replace(menu, author_id=self._heir_id))
+        offer = self.guild.auto_role
+        if offer and self._claim(offer.author_id, "auto role", offer.role_id):
+            self.guild = replace(self.guild, auto_role=replace(offer, author_id=self._heir_id))
+
+    def pass_greeting(self) -> None:
+        """Make the new owner the sender of a greeting by DM."""
+        if self._claim(self.guild.greeting_sender_id, "greeting", self.guild.greeting_text):
+            self.guild = replace(self.guild, greeting_sender_id=self._heir_id)
+
+    def pass_webhooks(self) -> None:
+        """Pass on feeds, and follows of the guild's own channels.
+
+        The former owner knows the URL of any other webhook. A follow of another guild depends on
+        their access there.
+        """
+        for webhook in self._before.webhooks.values():
+            if not webhook.is_feed and webhook.source_guild_id != self.guild.id:
+                continue
+            settings = webhook.id, webhook.channel_id, webhook.role_id
+            if self._claim(webhook.user_id, "webhook", *settings):
+                self.save.append(webhook.taken_over_by(self._heir_id))
+                self.events.append(WebhooksUpdate(webhook.channel_id))
+
+    def pass_bots(self, own_ids: set[int]) -> None:
+        """Pass on the bots that the former owner added, except their own, whose token they have."""
+        for added in self._before.integrations.values():
+            if added.bot_id not in own_ids and self._claim(added.user_id, "bot", added.bot_id):
+                self.save.append(replace(added, user_id=self._heir_id, is_cap_deferred=False))
+                self.events.append(GuildIntegrationsUpdate())
+
+
+async def pass_on_automations(runtime: Runtime, change: Change, call: GuildCall) -> None:
+    """Add the former owner's automations to a commit that gives a guild a new owner."""
+    before = call.before
+    guild = next((each for each in change.save if type(each) is Guild), None)
+    if guild is None or before.guild is None or guild.owner_id == before.guild.owner_id:
+        return
+    former_id = before.guild.owner_id
+    undone = _find_undone_transfer(change.delete, guild.owner_id)
+    if undone is not None and call.caller.user_id != former_id:
+        # Whatever an intruder has set up or changed must not go on in the rightful owner's name.
+        succession = _Succession(before, guild, undone.automations.__contains__)
+        succession.pass_greeting()
+    elif former_id in before.members and not await runtime.sanctions.is_suspended(former_id):
+        succession = _Succession(before, guild, lambda _: True)
+        settings = await load_user_settings(runtime, former_id)
+        if guild.id not in (settings.restricted_guilds or ()):
+            succession.pass_greeting()
+    else:
+        return  # They have stopped, and wait for a manager to check them.
+    applications = await runtime.metadata.list_guild_applications(guild.id)
+    succession.pass_roles()
+    succession.pass_webhooks()
+    succession.pass_bots({app.bot_id for app in applications if app.owner_id == former_id})
+
+    others = [each for each in change.save if each is not guild]
+    change.save = [succession.guild, *others, *succession.save]
+    change.events = [*change.events, *succession.events]
+    change.store_only = [
+        replace(row, automations=tuple(succession.fingerprints))
+        if type(row) is OwnerAction
+        else row
+        for row in change.store_only
+    ]
+
+
+def _find_undone_transfer(deleted: Sequence[Entity], owner_id: int) -> OwnerAction | None:
+    """Return the transfer by which the new owner had given the guild away, if a commit ends it."""
+    actions = (row for row in deleted if type(row) is OwnerAction)
+    return next((action for action in actions if action.user_id == owner_id), None)
