@@ -35,7 +35,11 @@ class NewPost(Struct):
 
 
 async def compose_post(
-    scope: ChannelScope, body: ThreadOrPostBody, via: WebhookOrigin | None = None
+    scope: ChannelScope,
+    body: ThreadOrPostBody,
+    via: WebhookOrigin | None = None,
+    *,
+    may_lack_tag: bool = False,
 ) -> NewPost:
     """Return a new post of this forum. The permissions of the forum apply to its first message."""
     scope.require(P.SEND_MESSAGES)
@@ -44,7 +48,9 @@ async def compose_post(
     scope.runtime.settings.limits.check_message(
         scope.caller, body.message.content, path=("message",)
     )
-    tags = validate_tags(scope, scope.channel, body.applied_tags or [])
+    tags = ()
+    if body.applied_tags or not may_lack_tag:
+        tags = validate_tags(scope, scope.channel, body.applied_tags or [])
     thread = new_thread(
         scope, scope.runtime.make_id(), ChannelType.PUBLIC_THREAD, body, applied_tags=tags
     )

@@ -38,6 +38,7 @@ from hearth.core.webhooks.models import (
     WebhookEdit,
     WebhookExecute,
 )
+from hearth.core.webhooks.post_titles import derive_title
 from hearth.core.webhooks.slack import SlackMessage, from_slack
 from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.dispatch import dispatch
@@ -129,6 +130,9 @@ class WebhookExecuteScope(WebhookTokenScope, ExecuteScope):
         if body.thread_name and self.channel.type not in FORUM_TYPES:
             parent = self.snapshot.channels[self.webhook.channel_id]
             raise ApiError(THREAD_NAME_AND_ID if parent.type in FORUM_TYPES else NOT_A_FORUM)
+        is_untitled = self.channel.type in FORUM_TYPES and not body.thread_name
+        if is_untitled and self.webhook.application_id is not None:
+            raise ApiError(NO_THREAD_NAME)  # As on Discord. Bots detect a forum this way.
         self._drop_components(body, requested=query.with_components)
         return await post_webhook_message(self, body, wait=bool(query.wait))
 
@@ -194,13 +198,13 @@ async def post_webhook_message(
 async def _create_post(
     scope: WebhookTokenScope, body: WebhookExecute, via: WebhookOrigin
 ) -> MessageObject:
-    """Create a post in the webhook's forum; return its first message."""
-    if not body.thread_name:
-        raise ApiError(NO_THREAD_NAME)
-    form = ThreadOrPostBody(
-        name=body.thread_name, message=body.as_message(), applied_tags=body.applied_tags
-    )
-    post = await compose_post(scope, form, via)
+    """Create a post in the webhook's forum; return its first message.
+
+    A sender that gives no title knows nothing of forums, so it can't give a required tag either.
+    """
+    title = body.thread_name or derive_title(body) or scope.webhook.name
+    form = ThreadOrPostBody(name=title, message=body.as_message(), applied_tags=body.applied_tags)
+    post = await compose_post(scope, form, via, may_lack_tag=not body.thread_name)
     response = await dispatch(scope.runtime, open_webhook_post, scope.caller, scope.params, post)
     scope.runtime.webhooks.record_use(scope.webhook.id, scope.runtime.wall_ms())
     return response

@@ -16,6 +16,7 @@ from tests.support.actions.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
 from tests.support.actions.attachments import uploaded_file
 from tests.support.actions.forums import make_forum, patch
 from tests.support.actions.messages import result_ids
+from tests.support.actions.oauth import APP, add_bot, create_application
 from tests.support.actions.push import DeviceEnv, phones
 from tests.support.actions.threads import (
     archive_and_evict,
@@ -247,7 +248,6 @@ async def test_a_webhook_creates_a_post_and_answers_in_it(app: AppHarness, forum
             error, "execute_webhook", 0, {"content": "x", **body}, query=query, **at
         )
 
-    await refused(errors.NO_THREAD_NAME, {}, thread_name=" ")
     await refused(errors.MISSING_PERMISSIONS, {}, thread_name="a", applied_tags=[forum.done])
     body = {"content": "Failed", "thread_name": "Build 7", "applied_tags": [forum.bug]}
     first = await app.call("execute_webhook", 0, body, query={"wait": "true"}, **at)
@@ -261,3 +261,34 @@ async def test_a_webhook_creates_a_post_and_answers_in_it(app: AppHarness, forum
     assert (post["name"], post["owner_id"], post["message_count"]) == ("Build 7", hook["id"], 1)
     await app.call("list_guild_audit_log_entries", ANN, guild_id=GUILD)
     assert await app.leader.metadata.check() == []
+
+
+@pytest.mark.parametrize(
+    ("operation", "body", "title"),
+    [
+        ("execute_webhook", {"content": "## **Build** 7 ||failed||\nDetails"}, "Build 7"),
+        ("execute_webhook", {"content": f"<@{BOB}>", "embeds": [{"title": "Disk"}]}, "Disk"),
+        ("execute_webhook", {"content": "||Secret||", "thread_name": " "}, "Builds"),
+        ("execute_slack_compatible_webhook", {"text": "*Backup* done"}, "Backup done"),
+    ],
+)
+async def test_a_message_without_a_title_becomes_a_post_even_if_tags_are_required(
+    app: AppHarness, forum: Forum, operation: str, body: Any, title: str
+) -> None:
+    await app.call("update_channel", ANN, {"flags": ChannelFlag.REQUIRE_TAG}, channel_id=forum.id)
+    hook = await app.call("create_webhook", ANN, {"name": "Builds"}, channel_id=forum.id)
+    at: dict[str, Any] = {"webhook_id": int(hook["id"]), "webhook_token": hook["token"]}
+    app.take_events()
+    titled = {"content": "x", "thread_name": "Untagged"}
+    await app.expect_error(errors.TAG_REQUIRED, "execute_webhook", 0, titled, **at)
+    await app.call(operation, 0, body, **at)
+    assert [post["name"] for post in (await forum.search())["threads"]] == [title]
+
+
+async def test_a_bots_webhook_needs_a_title_as_on_discord(app: AppHarness, forum: Forum) -> None:
+    await create_application(app)
+    await add_bot(app, ANN, P.MANAGE_WEBHOOKS)
+    hook = await app.call("create_webhook", APP, {"name": "Builds"}, channel_id=forum.id)
+    at: dict[str, Any] = {"webhook_id": int(hook["id"]), "webhook_token": hook["token"]}
+    app.take_events()
+    await app.expect_error(errors.NO_THREAD_NAME, "execute_webhook", 0, {"content": "x"}, **at)

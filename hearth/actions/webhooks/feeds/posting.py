@@ -23,9 +23,7 @@ from hearth.core.webhooks.events import WebhooksUpdate
 from hearth.core.webhooks.feeds.messages import entry_message, to_name
 from hearth.core.webhooks.feeds.models import FeedEntry
 from hearth.core.webhooks.models import Webhook
-
-MAX_TITLE_LENGTH = 100
-"""The limit for the name of a forum post."""
+from hearth.core.webhooks.post_titles import MAX_TITLE_LENGTH
 
 
 class FeedScope(WebhookScope):
