@@ -65,6 +65,7 @@ class _Channel(Struct, kw_only=True):
     link: str
     icon: str
     items: list[_Item]
+    is_malformed: bool = False
 
 
 def parse_feed(data: bytes, content_type: str, url: str, private_url: str) -> FeedDocument:
@@ -94,6 +95,8 @@ def parse_feed(data: bytes, content_type: str, url: str, private_url: str) -> Fe
     is_oldest_first = bool(dates) and dates[0] < dates[-1]
     if is_cut and (is_oldest_first or not entries):
         return FeedDocument(problem="too_large")
+    if channel.is_malformed and not entries:  # The library reads what it can of broken XML.
+        return FeedDocument(problem="malformed")
     if len(dates) == len(entries):
         entries.sort(key=lambda entry: entry.published_ms or 0, reverse=True)
     elif is_oldest_first:
@@ -126,7 +129,7 @@ def _parse_xml(text: str, *, is_cut: bool) -> _Channel:
         resolve_relative_uris=False,
         sanitize_html=False,  # Only the text is used.
     )
-    if not parsed.get("version") or (parsed.bozo and not parsed.entries and not is_cut):
+    if not parsed.get("version"):
         raise FeedError("no_feed")
     items = parsed.entries[:-1] if is_cut else parsed.entries
     icon = parsed.feed.get("icon") or as_dict(parsed.feed.get("image")).get("href")
@@ -135,6 +138,7 @@ def _parse_xml(text: str, *, is_cut: bool) -> _Channel:
         link=_read_link(parsed.feed),
         icon=as_text(icon),
         items=[*map(_read_xml_item, items)],
+        is_malformed=bool(parsed.bozo),
     )
 
 
@@ -209,7 +213,9 @@ def _parse_json(text: str, *, is_cut: bool) -> _Channel:
     try:
         feed = as_dict(json.loads(text, strict=False))
     except ValueError:
-        raise FeedError("too_large" if is_cut else "no_feed") from None
+        if is_cut:
+            raise FeedError("too_large") from None
+        raise FeedError("malformed" if "jsonfeed.org" in text else "no_feed") from None
     if "jsonfeed.org" not in as_text(feed.get("version")):
         raise FeedError("no_feed")
     _check_json_depth(feed, 1)

@@ -344,7 +344,9 @@ def _feeds(probe: Probe) -> Iterator[Action]:
     async def add() -> None:
         for index in range(count):
             path = f"/channels/{channels[index % len(channels)]}/feeds"
-            await probe.call("owner", "POST", path, {"url": f"http://127.0.0.1:{port}/feed"})
+            await probe.call(
+                "owner", "POST", path, {"url": f"http://127.0.0.1:{port}/feed?n={index}"}
+            )
 
     async def check(newest: int) -> None:
         async with serve_feeds(port) as site:

@@ -31,7 +31,7 @@ from tests.support.actions.crashes import KillSwitch, restart
 from tests.support.actions.forums import make_forum, patch
 from tests.support.actions.previews import look_up
 from tests.support.actions.sanctions import set_member
-from tests.support.actions.undo import set_mod_permissions
+from tests.support.actions.undo import create_role, set_mod_permissions
 from tests.support.feed_site import FeedSite, item, rss, serve_feeds
 from tests.support.samples.images import still
 
@@ -195,8 +195,8 @@ async def test_one_host_gets_few_requests_at_a_time(
     env: FeedEnv, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("hearth.runtime.state.feeds.MAX_CONCURRENT_PER_GUILD", 100)
-    for _ in range(MAX_CONCURRENT_PER_HOST + 2):
-        await env.add()
+    for number in range(MAX_CONCURRENT_PER_HOST + 2):
+        await env.add(url=env.site.url(f"/feed?n={number}"))
     release, requested = asyncio.Event(), asyncio.Event()
 
     async def parse_later(data: bytes, *args: str) -> FeedDocument:
@@ -437,3 +437,28 @@ async def test_a_secret_url_leaks_nowhere(env: FeedEnv, caplog: pytest.LogCaptur
     assert "hunter2" not in repr(places)
     await app.leader.write([replace(row, sealed_url=b"sealed with another key")])
     assert (await env.wait(DAY), (await env.listed())["problem"]) == ([], "url_lost")
+
+
+async def test_a_channel_has_each_feed_once(env: FeedEnv) -> None:
+    app, site = env.app, env.site
+    await env.add()
+    again = {"url": f"{site.url()}/"}
+    error = await app.expect_error(errors.INVALID_FORM, "create_feed", ANN, again, channel_id=TEXT)
+    assert "FEED_DUPLICATE" in str(error.body)
+    other_id = await env.add(channel=HIDDEN)
+    move = {"channel_id": TEXT}
+    await app.expect_error(errors.INVALID_FORM, "update_feed", ANN, move, webhook_id=other_id)
+
+    # A web page's feed is known only after a request.
+    site.pages["/blog"] = "<html><link rel=alternate type=application/rss+xml href=feed>"
+    blog = {"url": site.url("/blog")}
+    await create_role(app, "editor", BOB, permissions=P.MANAGE_WEBHOOKS)
+    for who, channel_ids in (ANN, {TEXT, HIDDEN}), (BOB, {TEXT}):
+        preview = await app.call("preview_feed", who, blog, channel_id=TEXT)
+        assert {*map(int, preview["channel_ids"])} == channel_ids
+    await env.add(**blog)
+    env.publish("a")
+    await env.wait()
+    assert await env.titles() == ["a"]
+    feeds = await app.call("list_guild_feeds", BOB, guild_id=GUILD)
+    assert [feed["problem"] for feed in feeds] == [None, "duplicate"]

@@ -523,9 +523,12 @@ async def a_webhook(app: RoleMatrixEnv) -> dict[str, Any]:
 FEED = {"url": "https://feed.invalid/rss"}
 """Link previews are off, so nothing requests it."""
 
+_FEED_NUMBERS = count()
+
 
 async def a_feed(app: RoleMatrixEnv) -> dict[str, Any]:
-    created = await app.do("POST", f"/channels/{await app.channel()}/feeds", **FEED)
+    url = f"https://feed.invalid/{next(_FEED_NUMBERS)}"  # A channel has each feed once.
+    created = await app.do("POST", f"/channels/{await app.channel()}/feeds", url=url)
     return {"webhook_id": created["id"], "channel_id": created["channel_id"]}
 
 

@@ -71,6 +71,7 @@ OWNERS_OVERWRITES = R("update_channel", OVERWRITES, by="owner")
 THREAD_MEMBERS = R("list_thread_members", query={"with_member": "false"}, channel_id="{thread}")
 ADD_TO_THREAD = R("add_thread_member", channel_id="{thread}")
 MENTION = {"content": "<@{member}> <@{owner}>"}
+OTHER_FEED = R("create_feed", {"url": "https://feed.invalid/other"})
 OTHER_GIF = {"url": "http://localhost/b.gif"}
 MESSAGES = [R("create_message", by="member")] * 2
 KEYWORD = {"trigger_metadata": {"keyword_filter": ["x"]}}
@@ -563,8 +564,15 @@ LIMITS = [
         1,
         R("update_webhook", {"channel_id": "{target}"}),
     ),
-    twice("webhooks.feeds.manage create_feed MAX_FEEDS_PER_GUILD", R("create_feed")),
-    twice("webhooks.feeds.manage create_feed MAX_WEBHOOKS_PER_GUILD", R("create_feed")),
+    Limit(
+        "webhooks.feeds.manage create_feed MAX_FEEDS_PER_GUILD", 2, OTHER_FEED, [R("create_feed")]
+    ),
+    Limit(
+        "webhooks.feeds.manage create_feed MAX_WEBHOOKS_PER_GUILD",
+        2,
+        OTHER_FEED,
+        [R("create_feed")],
+    ),
     Limit("webhooks.followers add_follower MAX_WEBHOOKS_PER_GUILD", 2, FOLLOW),
     Limit("bots.application_emojis create_application_emoji MAX_APPLICATION_EMOJIS", 2, APP_EMOJI),
     Limit(

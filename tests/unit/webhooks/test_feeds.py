@@ -235,3 +235,17 @@ def test_a_burst_is_spread_over_checks() -> None:
     burst = [entry(str(hours), hours) for hours in range(1, 9)]
     assert posted(burst[-1:], burst) == list("76543")
     assert posted(burst[-1:], burst, burst, burst) == list("7654321")
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        '<rss version="2.0"><channel><title>Kiln</title><item><title>Gla',
+        '<rss version="2.0"><channel><title>Kiln</title><item></channel>',
+        '<rss version="2.0"><channel><title>Kiln',
+        json.dumps(JSON_FEED)[:-1],
+    ],
+)
+def test_a_broken_feed_is_not_an_empty_one(text: str) -> None:
+    assert read(text).problem == "malformed"
+    assert (read(rss()).problem, read(rss()).entries) == (None, [])

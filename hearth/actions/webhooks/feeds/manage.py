@@ -8,7 +8,7 @@ from msgspec.structs import replace
 from hearth.actions.threads.forum_tags import validate_tags
 from hearth.actions.webhooks.feeds.polling import start_check
 from hearth.actions.webhooks.feeds.posting import get_mentionable_role_id
-from hearth.actions.webhooks.feeds.reader import new_feed, read_feed, unseal_url
+from hearth.actions.webhooks.feeds.reader import find_channels_with, new_feed, read_feed, unseal_url
 from hearth.actions.webhooks.scopes import WebhookScope
 from hearth.actions.webhooks.webhooks import (
     list_managed_webhooks,
@@ -76,13 +76,16 @@ async def preview_feed(scope: ChannelScope, body: FeedAddress) -> FeedPreviewObj
     scope.rate_limit("feed requests", FETCH_RATE)
     try:
         async with asyncio.timeout(RESPONSE_TIMEOUT_S):
-            _, document = await read_feed(scope.runtime, new_feed(scope.runtime, 0, 0, url))
+            feed, document = await read_feed(scope.runtime, new_feed(scope.runtime, 0, 0, url))
     except FeedError as error:
         return FeedPreviewObject(problem=error.problem)
     except TimeoutError:
         return FeedPreviewObject(problem="unreachable")
     assert document is not None
     result = FeedPreviewObject(name=to_name(document.title, MAX_NAME_LENGTH) or name_after(url))
+    managed_ids = {webhook.channel_id for webhook in list_managed_webhooks(scope)}
+    channel_ids = await find_channels_with(scope.runtime, scope.snapshot, feed)
+    result.channel_ids = [str(id) for id in sorted(channel_ids & managed_ids)]
     if document.entries:
         entry = document.entries[0]
         published_at = timestamp(entry.published_ms) if entry.published_ms else None
@@ -132,6 +135,7 @@ async def create_feed(scope: ChannelScope, body: FeedCreate) -> FeedObject:
     _validate_tag(scope, webhook)
     scope.rate_limit("feed requests", FETCH_RATE)
     feed = new_feed(runtime, webhook.id, webhook.guild_id, url)
+    await _reject_duplicate(scope, feed, webhook.channel_id)
     await scope.commit(
         save=[webhook],
         store_only=[feed],
@@ -153,6 +157,7 @@ async def update_feed(scope: WebhookScope, body: FeedPatch) -> FeedObject:
         after = replace(after, name=body.name)
     if body.channel_id is not UNSET and body.channel_id != before.channel_id:
         after = move_webhook(scope, after, body.channel_id)
+        await _reject_duplicate(scope, feed, after.channel_id)
     if body.tag_id is not UNSET:
         after = replace(after, tag_id=body.tag_id)
     if (after.channel_id, after.tag_id) != (before.channel_id, before.tag_id):
@@ -196,6 +201,12 @@ async def _require_feed(scope: WebhookScope) -> Feed:
     if feed is None:
         raise ApiError(UNKNOWN_WEBHOOK)
     return feed
+
+
+async def _reject_duplicate(scope: GuildScope, feed: Feed, channel_id: int) -> None:
+    if channel_id in await find_channels_with(scope.runtime, scope.snapshot, feed):
+        text = "This channel already has that feed."
+        raise invalid_form((("channel_id",), "FEED_DUPLICATE", text))
 
 
 def _validate_role(scope: GuildScope, webhook: Webhook) -> None:

@@ -15,7 +15,7 @@ from hearth.actions.webhooks.feeds.posting import (
     post_feed_entry,
     set_feed_avatar,
 )
-from hearth.actions.webhooks.feeds.reader import read_feed, unseal_url
+from hearth.actions.webhooks.feeds.reader import find_channels_with, read_feed, unseal_url
 from hearth.core.errors import TAG_REQUIRED, ApiError
 from hearth.core.operations import SYSTEM
 from hearth.core.ports.errors import StorageError, failure_reason
@@ -92,6 +92,8 @@ async def _check(runtime: Runtime, feed: Feed) -> Feed:
     wait_s = CHECK_INTERVAL_S
     try:
         after, document = await read_feed(runtime, feed)
+        if after.sealed_url != feed.sealed_url:
+            await _reject_duplicate(runtime, after)
         if document is not None:
             after = await _deliver(runtime, after, document)
         after = replace(after, succeeded_at_ms=runtime.wall_ms(), failures=0, problem=None)
@@ -108,6 +110,18 @@ async def _check(runtime: Runtime, feed: Feed) -> Feed:
     due_at_ms = wall_ms + int(1000 * wait_s * random.uniform(1, 1 + JITTER))  # noqa: S311
     is_gone = after.problem == "gone"
     return replace(after, checked_at_ms=wall_ms, due_at_ms=None if is_gone else due_at_ms)
+
+
+async def _reject_duplicate(runtime: Runtime, feed: Feed) -> None:
+    """Raise if a web page has led to a feed that the channel already has."""
+    snapshot = (await runtime.load_aggregate(feed.guild_id)).snapshot
+    webhook = snapshot and snapshot.webhooks.get(feed.id)
+    if (
+        snapshot
+        and webhook
+        and webhook.channel_id in await find_channels_with(runtime, snapshot, feed)
+    ):
+        raise FeedError("duplicate")
 
 
 def _classify_rejection(error: ApiError) -> FeedProblem | None:

@@ -6,6 +6,7 @@ from urllib.parse import urljoin, urlsplit
 from msgspec.structs import replace
 
 from hearth.core.encryption import unseal
+from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.files.image_processor import InvalidImageError
 from hearth.core.messages.previews.ports import (
     FetchBlockedError,
@@ -23,7 +24,7 @@ from hearth.core.webhooks.feeds.models import (
     FeedProblem,
 )
 from hearth.core.webhooks.feeds.privacy import is_public_url
-from hearth.core.webhooks.feeds.urls import host_of, is_youtube
+from hearth.core.webhooks.feeds.urls import host_of, is_same_feed, is_youtube
 from hearth.runtime.runtime import Runtime
 
 REQUEST_TIMEOUT_S = 15.0
@@ -69,6 +70,17 @@ def unseal_url(runtime: Runtime, feed: Feed) -> str | None:
     """Return a feed's URL, or None if the server's key has changed."""
     url = unseal(runtime.settings.key, f"feed {feed.id}", feed.sealed_url)
     return None if url is None else url.decode()
+
+
+async def find_channels_with(runtime: Runtime, snapshot: Snapshot, feed: Feed) -> set[int]:
+    """Return the channels in which another feed has the same URL."""
+    url = unseal_url(runtime, feed)
+    channel_ids: set[int] = set()
+    for other in await runtime.metadata.list_feeds(snapshot.required_guild.id):
+        webhook, other_url = snapshot.webhooks.get(other.id), unseal_url(runtime, other)
+        if other.id != feed.id and webhook and url and other_url and is_same_feed(url, other_url):
+            channel_ids.add(webhook.channel_id)
+    return channel_ids
 
 
 async def read_feed(runtime: Runtime, feed: Feed) -> Reading:

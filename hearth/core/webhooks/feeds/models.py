@@ -17,7 +17,7 @@ MAX_URL_LENGTH = 2048
 FeedProblem = Literal[
     "disabled", "invalid_url", "blocked", "unreachable", "certificate", "forbidden", "not_found",
     "gone", "busy", "server_error", "no_feed", "too_large", "too_complex", "url_lost",
-    "tag_required", "rejected",
+    "tag_required", "rejected", "malformed", "duplicate",
 ]  # fmt: skip
 """Why a check has failed. Clients translate these, because details could reveal the URL."""
 
@@ -110,6 +110,8 @@ class FeedPreviewObject(Struct, gc=False, kw_only=True):
     problem: FeedProblem | None = None
     name: str | None = None
     entry: FeedEntryObject | None = None
+    channel_ids: list[str] = []
+    """The channels that already have this feed, among those where the caller manages webhooks."""
 
 
 class FeedAddress(Struct, kw_only=True):

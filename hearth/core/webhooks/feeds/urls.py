@@ -30,6 +30,17 @@ def host_of(url: str) -> str:
     return urlsplit(url).hostname or ""
 
 
+def is_same_feed(url: str, other: str) -> bool:
+    """Return whether two valid URLs differ at most in their scheme, "www." or a final slash."""
+    return _simplify(url) == _simplify(other)
+
+
+def _simplify(url: str) -> tuple[str, str, str]:
+    parts = urlsplit(url)
+    login, at, host = parts.netloc.rpartition("@")
+    return login + at + host.lower().removeprefix("www."), parts.path.rstrip("/"), parts.query
+
+
 def is_youtube(url: str) -> bool:
     """Return whether a valid URL belongs to YouTube's website."""
     return _YOUTUBE_HOST.fullmatch(host_of(url)) is not None

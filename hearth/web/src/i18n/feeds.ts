@@ -45,6 +45,8 @@ export const feeds = texts("feeds", {
     busy: "The site has asked for a pause before the next check.",
     server_error: "The site responded with an error.",
     no_feed: "No feed was found at this address.",
+    malformed: "The site's feed has errors, so its entries can't be read.",
+    duplicate: "This channel already has that feed.",
     too_large: "The feed is too large.",
     too_complex: "The feed is too complex to read.",
     url_lost: "The server has lost this feed's URL. Delete the feed, and add it again.",

@@ -2,6 +2,7 @@
 import { createSignal, type JSX, Show } from "solid-js";
 import { changeFeed, checkFeed, createFeed, previewFeed } from "../../../actions/webhooks/feeds.ts";
 import { deleteWebhook } from "../../../actions/webhooks/webhooks.ts";
+import { addFieldWords } from "../../../core/api/refusals.ts";
 import type { FeedObject, FeedPreviewObject } from "../../../core/api/schema.ts";
 import type { Id } from "../../../core/api/types.ts";
 import { isForum } from "../../../core/threads/threads.ts";
@@ -20,6 +21,8 @@ import { SelectField, TextField } from "../../../ui/Field.tsx";
 import { sending } from "../../../ui/sending.ts";
 import { attempt } from "../../../ui/toast.tsx";
 import styles from "./Feeds.module.css";
+
+addFieldWords({ FEED_DUPLICATE: text.problems.duplicate });
 
 type Option = [value: string, text: string];
 
@@ -41,6 +44,7 @@ export function FeedDialog(props: { guildId: Id; feed?: FeedObject; onClose: () 
   const [chosenTag, setChosenTag] = createSignal(feed?.tag_id ?? "");
   const channel = () => channels[channelId()];
   const isFound = () => Boolean(feed ?? preview()?.name);
+  const isDuplicate = () => preview()?.channel_ids.includes(channelId()) ?? false;
 
   const roleOptions = (): Option[] => {
     const mayMentionAll = may(channel(), "MENTION_EVERYONE");
@@ -98,7 +102,7 @@ export function FeedDialog(props: { guildId: Id; feed?: FeedObject; onClose: () 
     return isFound() ? text.add : words.find;
   };
   const problem = () => {
-    const found = preview()?.problem;
+    const found = isDuplicate() ? "duplicate" : preview()?.problem;
     return found ? describeProblem(found) : form.error();
   };
   return (
@@ -118,7 +122,12 @@ export function FeedDialog(props: { guildId: Id; feed?: FeedObject; onClose: () 
               <span class="grow" />
             </>
           )}
-          <Button type="submit" kind="primary" busy={form.busy()} disabled={!channelId() || !(isFound() ? name() : url()).trim()}>
+          <Button
+            type="submit"
+            kind="primary"
+            busy={form.busy()}
+            disabled={!channelId() || isDuplicate() || !(isFound() ? name() : url()).trim()}
+          >
             {submitLabel()}
           </Button>
         </>
