@@ -128,7 +128,7 @@ async def convert_page(
         message = await rewrite_links(converter, channel, message, parts)
         if (record := builder.build(message, parts.get(message.id, NO_MEDIA))) is not None:
             result.messages.append(record)
-            if record.attachments or record.poll or record.reference:
+            if record.attachments or record.poll or record.reference or record.embeds:
                 result.rows += build_rows(record)
     result.rows += copier.assets.values()
     if result.messages and result.messages[0].type == MessageType.THREAD_STARTER_MESSAGE:

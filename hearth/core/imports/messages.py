@@ -69,10 +69,10 @@ from hearth.core.text.markdown_writer import escape
 
 _M = MessageType
 _MESSAGE_TYPES = {
-    **{int(each): int(each) for each in _M if each != _M.AUTO_MODERATION_ACTION},
+    **{int(each): int(each) for each in _M},
     **dict.fromkeys((9, 10, 11), int(_M.GUILD_BOOST)),
 }
-"""Local type by foreign type. Automod alerts are skipped, since their actions would not work."""
+"""Local type by foreign type."""
 
 _COMMANDS = (_M.CHAT_INPUT_COMMAND, _M.CONTEXT_MENU_COMMAND)
 _PUBLISHED = MessageFlag.CROSSPOSTED | MessageFlag.IS_CROSSPOST | MessageFlag.SOURCE_MESSAGE_DELETED

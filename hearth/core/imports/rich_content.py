@@ -44,7 +44,10 @@ FilesByUrl = Mapping[str, Attachment]
 """A message's files, keyed by every URL the source uses for them."""
 
 _EMBED_TYPES = {
-    **{name: name for name in ("poll_result", *preview_embeds.PREVIEW_TYPES)},
+    **{
+        name: name
+        for name in ("poll_result", "auto_moderation_message", *preview_embeds.PREVIEW_TYPES)
+    },
     "video": "article",
     "gifv": "image",
 }

@@ -23,6 +23,7 @@ from hearth.core.imports.models import SourceSpec
 from hearth.core.imports.ports import ImportSource
 from hearth.core.imports.progress import MESSAGE_BYTES, TEXT_OVERHEAD_FACTOR
 from hearth.core.messages.files.attachments import Upload
+from hearth.core.messages.models import MessageType
 from hearth.core.operations import ANONYMOUS, OPERATIONS, OPERATOR
 from hearth.core.operator.exports import EXPORT_TTL_MS, QUEUED, GuildExport
 from hearth.core.permissions import P
@@ -264,6 +265,32 @@ async def test_role_menus_wait_for_a_manager_after_an_import(
         assert await call("put_role_menu", body=new, **place) == old | {
             "author_id": str(move.owner)
         }
+
+
+@single_process
+async def test_an_import_brings_every_message_that_it_counted(
+    app: AppHarness, move: ImportEnv, tmp_path: Path
+) -> None:
+    app.leader.settings.data = tmp_path
+    guild = await app.call("create_my_guild", ANN, {"name": "Kiln"})
+    guild_id, channel_id = int(guild["id"]), int(guild["system_channel_id"])
+    invite = await app.call("create_channel_invite", ANN, {}, channel_id=channel_id)
+    await app.call("accept_invite", BOB, code=invite["code"])
+    alert = {"type": 2, "metadata": {"channel_id": channel_id}}
+    rule = {"name": "No", "event_type": 1, "trigger_type": 1, "enabled": True, "actions": [alert]}
+    rule["trigger_metadata"] = {"keyword_filter": ["mud"]}
+    await app.call("create_auto_moderation_rule", ANN, rule, guild_id=guild_id)
+    await app.call("create_message", BOB, {"content": "Such mud"}, channel_id=channel_id)
+    before = await app.call("list_messages", ANN, channel_id=channel_id)
+    assert MessageType.AUTO_MODERATION_ACTION in [message["type"] for message in before]
+
+    run, _ = await imported(
+        move, Path((await run_admin(app, "export_guild", guild="Kiln"))["path"])
+    )
+    assert run["check"]["counts"]["messages"] == run["done"]["messages"] == len(before)
+    after = await move.app.call("list_messages", move.owner, channel_id=channel_id)
+    for old, new in zip(before, after, strict=True):
+        assert (new["type"], new["embeds"]) == (old["type"], old["embeds"])
 
 
 def known(now: Any, then: Any) -> Any:

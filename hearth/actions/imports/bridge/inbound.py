@@ -232,6 +232,8 @@ class InboundReader:
         link = self._link
         if message.type == MessageType.THREAD_CREATED:  # A copied thread gets its own notice.
             return False
+        if message.type == MessageType.AUTO_MODERATION_ACTION:  # Each side moderates for itself.
+            return False
         if message.author.id == self._client.bot_id or not has_supported_type(message):
             return False
         if not message.webhook_id:
