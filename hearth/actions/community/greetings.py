@@ -51,7 +51,7 @@ from hearth.runtime.user_settings import load_user_settings
 PATH = "/guilds/{guild_id}/greeting"
 
 CHANNEL_RATES = Rate(5, per=60), Rate(60, per=3600)
-"""Limits on a guild's greetings in a channel. Young guilds have no raid detection."""
+"""Limits on a guild's greetings in a channel. Young guilds detect only large raids."""
 
 JOIN_MESSAGE_RATES = (Rate(20, per=60),)
 """Members over those limits get the standard join message, which is short and notifies nobody."""

@@ -106,7 +106,7 @@ async def _detect_raid(scope: GuildScope) -> None:
     if not guild.raid_protection or is_raid_active(guild, now):
         return
     limits = get_join_baseline(scope).limits(guild.raid_limit)
-    suspects = [] if limits is None else get_join_meter(scope).find_suspects(limits, now)
+    suspects = get_join_meter(scope).find_suspects(limits, now)
     if suspects:
         logger.warning("raid detected guild=%d joins=%d", guild.id, len(suspects))
         await raise_alarm(scope, suspects)

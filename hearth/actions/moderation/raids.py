@@ -275,7 +275,7 @@ async def _post_safety_notice(scope: GuildScope, kind: MessageType, content: str
 
 def _serialize_protection(scope: GuildScope) -> RaidProtectionObject:
     guild, baseline, now = scope.guild, get_join_baseline(scope), scope.runtime.wall_ms()
-    limits = baseline.limits(guild.raid_limit) if guild.raid_protection else None
+    limits = baseline.limits(guild.raid_limit).joins if guild.raid_protection else ()
 
     def if_future(wall_ms: int | None) -> str | None:
         return timestamp(wall_ms) if wall_ms is not None and wall_ms > now else None
@@ -284,7 +284,8 @@ def _serialize_protection(scope: GuildScope) -> RaidProtectionObject:
         enabled=guild.raid_protection,
         joins_per_minute=guild.raid_limit,
         normal=baseline.peaks[0],
-        limit=None if limits is None else limits[0],
+        limit=limits[0] if limits else None,
+        longer_limits=list(limits[1:]),
         active_until=if_future(guild.raid_until_ms),
         invites_closed_until=if_future(guild.invites_disabled_until_ms),
         waiting=len(queued_members(scope)),

@@ -27,10 +27,20 @@ OUTLIER_DAYS: Final = 2
 """How many of the busiest days are ignored, such as a launch or an earlier raid."""
 
 ESTABLISHED_MEMBERS, ESTABLISHED_AGE_MS = 50, 7 * DAY_MS
-"""Automatic alarms start once this many members have stayed this long."""
+"""The baseline counts once this many members have stayed this long."""
+
+LAUNCH_JOIN_LIMIT: Final = 100
+"""Joins in a minute that raise the alarm until then. A whole class or club can join at once."""
 
 MIN_POSTING_NEWCOMERS: Final = 3
 """Joins per minute at which the newcomers' messages also count."""
+
+
+class JoinLimits(Struct, frozen=True, gc=False):
+    """The joins that raise the alarm in each of the first `WINDOWS`."""
+
+    joins: tuple[int, ...]
+    counts_messages: bool = False
 
 
 class JoinBaseline(Struct, frozen=True, gc=False):
@@ -40,19 +50,18 @@ class JoinBaseline(Struct, frozen=True, gc=False):
     peaks: tuple[int, ...]
     established: bool
 
-    def limits(self, custom_limit: int | None) -> list[int] | None:
-        """Return the limit of each window, or None if the guild is too young for an alarm.
+    def limits(self, custom_limit: int | None) -> JoinLimits:
+        """Return the limits. `custom_limit` is the one for a minute that moderators set.
 
-        `custom_limit` is the limit for a minute that moderators set.
+        Only an established guild's own baseline adds longer windows and messages.
         """
-        if custom_limit is not None:
-            return [custom_limit * times for _, times in WINDOWS]
-        if not self.established:
-            return None
-        pairs = zip(WINDOWS, self.peaks, strict=True)
-        return [
-            max(MIN_JOIN_LIMIT * times, BASELINE_MULTIPLIER * peak) for (_, times), peak in pairs
-        ]
+        if custom_limit is not None or not self.established:
+            return JoinLimits((custom_limit or LAUNCH_JOIN_LIMIT,))
+        joins = (
+            max(MIN_JOIN_LIMIT * times, BASELINE_MULTIPLIER * peak)
+            for (_, times), peak in zip(WINDOWS, self.peaks, strict=True)
+        )
+        return JoinLimits(tuple(joins), counts_messages=True)
 
 
 def measure_join_baseline(joined_ms: Iterable[int], wall_ms: int) -> JoinBaseline:
@@ -122,22 +131,24 @@ class JoinMeter:
             user_ids.append(user_id)
         return user_ids
 
-    def find_suspects(self, limits: list[int], wall_ms: int) -> list[int]:
+    def find_suspects(self, limits: JoinLimits, wall_ms: int) -> list[int]:
         """Return the newcomers of the longest window that has reached its limit, if there is one.
 
-        In the last minute, joins and messages together also must stay below twice the limit.
+        If messages count, they and the last minute's joins must stay below twice its limit.
         """
-        for (window_ms, _), limit in reversed(list(zip(WINDOWS, limits, strict=True))):
+        for (window_ms, _), limit in reversed(list(zip(WINDOWS, limits.joins, strict=False))):
             if (
                 len(self.newcomers)
                 >= limit
                 <= len(recent_ids := self.joined_since(wall_ms - window_ms))
             ):
                 return recent_ids
+        if not limits.counts_messages:
+            return []
         recent_ids = self.joined_since(wall_ms - MINUTE_MS)
         activity = sum(1 + self.newcomers[user_id].messages for user_id in recent_ids)
         return (
             recent_ids
-            if len(recent_ids) >= MIN_POSTING_NEWCOMERS and activity >= 2 * limits[0]
+            if len(recent_ids) >= MIN_POSTING_NEWCOMERS and activity >= 2 * limits.joins[0]
             else []
         )

@@ -38,7 +38,8 @@ class IncidentActions(Form, kw_only=True):
 class RaidProtectionObject(Struct, gc=False, kw_only=True):
     """The settings and the state of raid protection.
 
-    `normal` and `limit` are joins in a minute; `limit` is null while no alarm can be raised.
+    `normal` and `limit` are joins in a minute; `limit` is null while detection is off.
+    `longer_limits` are those for ten minutes and an hour, which only a learned threshold has.
     """
 
     enabled: bool
@@ -48,6 +49,7 @@ class RaidProtectionObject(Struct, gc=False, kw_only=True):
     active_until: str | None
     invites_closed_until: str | None
     waiting: int
+    longer_limits: list[int]
 
 
 class RaidProtectionPatch(Struct, kw_only=True):

@@ -143,7 +143,8 @@ async def test_a_decision_touches_only_the_queue(app: AppHarness) -> None:
 async def test_the_first_evening_of_a_community_raises_no_alarm(app: AppHarness) -> None:
     await arrive(app, await create_invite(app), 60, 0.2)
     assert await waiting(app) == []
-    assert (await call_in_guild(app, "get_raid_protection"))["limit"] is None
+    state = await call_in_guild(app, "get_raid_protection")
+    assert (state["limit"], state["longer_limits"]) == (100, [])
 
 
 async def test_moderators_set_a_limit_and_raise_the_alarm_by_hand(app: AppHarness) -> None:

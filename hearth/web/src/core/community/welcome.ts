@@ -103,6 +103,7 @@ export interface RaidProtection {
   joins_per_minute: number | null;
   normal: number;
   limit: number | null;
+  longer_limits: number[];
   active_until: string | null;
   invites_closed_until: string | null;
   waiting: number;

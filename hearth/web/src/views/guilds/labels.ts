@@ -56,7 +56,7 @@ export const guildLabels = {
   requests: { "raids.requests": "title show(waiting approved rejected) approve reject reason" },
   raids: {
     raids: `title calm end raise admitAll removeAll banAll pauses invites(invitesQueue) resume open dms automatic limit(follow
-      young) channel(noChannel)`,
+      launch learned peak) channel(noChannel)`,
   },
   reports: { cases: "categories reports.context reports.answer" },
   automod: {

@@ -139,7 +139,11 @@ function Alarm(props: { guildId: Id; state: RaidProtection; act: Act }): JSX.Ele
   const limits = createMemo(() => [...new Set([...LIMITS, own() ?? 5])].map((count): [string, string] => [String(count), text.joins({ count })]));
   const places = () =>
     channelTree(props.guildId).flatMap((branch) => branch.channels).filter((one) => one.type === ChannelType.TEXT || one.type === ChannelType.ANNOUNCEMENT).map((one): [string, string] => [one.id, `#${channelName(one)}`]);
-  const hint = () => (props.state.limit === null ? text.young : text.normal({ normal: props.state.normal, limit: props.state.limit }));
+  const hint = () => {
+    const { normal, limit, longer_limits: [tenMinutes, hour] } = props.state;
+    if (own() || !limit) return text.peak({ normal });
+    return tenMinutes && hour ? text.learned({ limit, tenMinutes, hour }) : text.launch({ limit });
+  };
   return (
     <div class={settings.part}>
       <Switch label={text.automatic} checked={props.state.enabled} onChange={(enabled) => props.act(() => changeProtection(props.guildId, { enabled }))} />
