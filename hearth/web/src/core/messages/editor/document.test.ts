@@ -115,7 +115,7 @@ describe.each([1, 2, 3])("random texts with seed %i", (seed) => {
     const doc = loadWire(wire, label);
     const edit = toggle({ text: masked(doc), ...wholeTokens(doc, { from, to }) }, "strike");
     const formatted = reformat(doc, edit.text);
-    expect(sent(formatted).replaceAll("~~", "")).toBe(wire);
+    expect(sent(formatted).replace(/~~|\\/g, "")).toBe(wire.replaceAll("\\", ""));
     expect(toWire(reformat(formatted, masked(doc)))).toBe(wire);
   });
 });

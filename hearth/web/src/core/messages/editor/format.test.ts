@@ -53,6 +53,21 @@ describe("toggle", () => {
     ["bold", "|- a\n- b|", "- **|a**\n- **b|**"],
     ["bold", "- **|a**\n- **b|**", "- |a\n- b|"],
     ["italic", "|# a|", "# *|a|*"],
+    ["italic", "|2*3 is six|", "*|2\\*3 is six|*"],
+    ["italic", "*|2\\*3 is six|*", "|2*3 is six|"],
+    ["bold", "|2*3 is six|", "**|2*3 is six|**"],
+    ["bold", "|C:\\dir\\|", "**|C:\\dir\\\\|**"],
+    ["italic", "2*3=|6|", "2\\*3=*|6|*"],
+    ["bold", "**a**|b|", "**a|b|**"],
+    ["bold", "*a*|b|", "**|*a*b|**"],
+    ["bold", "**a|b|c**", "**a**|b|**c**"],
+    ["bold", "**|# a|**", "|\\# a|"],
+    ["bold", "|- 2*3\n- 4*5|", "- **|2*3**\n- **4*5|**"],
+    ["bold", "[a |b](https://a.example) c|", "**[a |b](https://a.example) c|**"],
+    ["code", "|it`s|", "``|it`s|``"],
+    ["code", "|__init__|", "`|__init__|`"],
+    ["code", "*|2\\*3|*", "*`|2*3|`*"],
+    ["code", "`|a*b*c|`", "|a*b\\*c|"],
   ])("%s: %s → %s", (style, before, after) => {
     const result = toggle(edit(before), style);
     expect(shown(result)).toBe(after);
@@ -82,6 +97,7 @@ describe("toggle", () => {
     ["> |a\nb|", "> |a\n> b|"],
     ["|> a\n> b|", "|a\nb|"],
     [">>> |a|", "|a|"],
+    ["**a\n|b|**", "> **a\n> |b|**"],
   ])("quote: %s → %s", (before, after) => {
     expect(shown(toggleQuote(edit(before)))).toBe(after);
   });
@@ -90,6 +106,7 @@ describe("toggle", () => {
 test.each([
   ["see |this|", undefined, "see [this](|)"],
   ["see |this| now", "https://a.example/b", "see [this](https://a.example/b)| now"],
+  ["|a] b|", undefined, "[a\\] b](|)"],
   ["see |https://a.example/|", undefined, "see [|](https://a.example/)"],
 ])("link: %s", (before, address, after) => {
   expect(shown(link(edit(before), address))).toBe(after);

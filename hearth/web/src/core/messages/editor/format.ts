@@ -16,7 +16,9 @@ const FENCE = "```";
 export function link({ text, from, to }: Edit, address = ""): Edit {
   const selected = text.slice(from, to);
   const own = address ? undefined : addressIn(selected);
-  const made = `[${own ? "" : selected}](${own ?? address})`;
+  // A lone bracket or a final backslash would break the label.
+  const label = selected.replace(/\\.|\[[^[\]\\]*\]|[[\]\\]/g, (found) => (found.length === 1 ? `\\${found}` : found));
+  const made = `[${own ? "" : label}](${own ?? address})`;
   const caret = own ? from + 1 : from + made.length - (address ? 0 : 1);
   return { text: text.slice(0, from) + made + text.slice(to), from: caret, to: caret };
 }

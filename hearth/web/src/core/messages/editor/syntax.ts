@@ -26,9 +26,10 @@ export const overlaps = (a: Range, b: Range): boolean => a.from < b.to && b.from
 export const contains = (outer: Range, inner: Range): boolean => outer.from <= inner.from && inner.to <= outer.to;
 
 /** Return the special regions of a text, in order. They never overlap. */
-export function scan(text: string): Region[] {
+export function scan(text: string, from = 0): Region[] {
   const marks = new Marks(text);
   const pattern = new RegExp(START);
+  pattern.lastIndex = from;
   const regions: Region[] = [];
   for (let match = pattern.exec(text); match; match = pattern.exec(text)) {
     const region = classify(text, match, marks);

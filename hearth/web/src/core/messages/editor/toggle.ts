@@ -1,40 +1,13 @@
 // Turns a style on or off for the selected text, as a word processor does.
+import { applyChanges, type Change, insertion, removal } from "./changes.ts";
+import { applyFaithfully, escapeLiterals, unescapeMarks } from "./escapes.ts";
 import type { Edit } from "./format.ts";
-import { findSpans, type Span, type Style } from "./spans.ts";
-import { contains, overlaps, type Range, replaceRanges } from "./syntax.ts";
+import { glyphsOf, lookOf } from "./look.ts";
+import { blockMarkAt, findSpans, type Span, type Style } from "./spans.ts";
+import { contains, overlaps, type Range } from "./syntax.ts";
 
 const MARKS: Record<Style, string> = { bold: "**", italic: "*", underline: "__", strike: "~~", spoiler: "||", code: "`" };
-/** The marks of a quote, a heading or a list item, which must stay at the start of their line. */
-const BLOCK_MARKS = /^ *(?:(?:>>>|>|#{1,3}|-#|[-*]|\d{1,9}\.) +)+/;
 const QUOTE_MARK = /^(?:>>>|>) /;
-
-/** Removes its range, or inserts its text. An opening mark goes before a selection's edge, and any other after it. */
-interface Change extends Range {
-  text: string;
-  opens?: boolean;
-}
-
-const removal = (from: number, to: number): Change => ({ from, to, text: "" });
-const insertion = (at: number, text: string, opens: boolean): Change => ({ from: at, to: at, text, opens });
-
-function applyChanges(text: string, changes: Change[], selection: Range): Edit {
-  const sorted = changes.toSorted((a, b) => a.from - b.from || a.to - b.to);
-  const move = (position: number) => {
-    let moved = position;
-    for (const change of sorted) {
-      if (change.from < position) moved += change.text.length - (Math.min(change.to, position) - change.from);
-      else if (change.from === position && change.opens) moved += change.text.length;
-    }
-    return moved;
-  };
-  const removals = sorted.filter((change) => !change.text);
-  return {
-    text: replaceRanges(text, sorted, (change) => change.text),
-    stripped: replaceRanges(text, removals, () => ""),
-    from: move(selection.from),
-    to: move(selection.to),
-  };
-}
 
 /** Leave out the spaces at a range's edges, because a mark beside a space is text. */
 function trim(text: string, { from, to }: Range): Range[] {
@@ -65,7 +38,7 @@ function cover(range: Range, spans: Range[]): Range {
 function partsOf(edit: Edit, style: Style, spans: Span[]): Range[] {
   const { text } = edit;
   const lines = linesOf(text, edit);
-  const markLength = (line: Range) => BLOCK_MARKS.exec(text.slice(line.from, line.to))?.[0].length ?? 0;
+  const markLength = (line: Range) => blockMarkAt(text, line.from).length;
   const hasCodeBlock = spans.some((span) => span.style === "code" && overlaps(span, edit) && linesOf(text, span).length > 1);
   if (hasCodeBlock || !lines.some(markLength) || (style === "code" && lines.length > 1)) return trim(text, edit);
   return lines.flatMap((line) =>
@@ -82,32 +55,70 @@ function spanAround(text: string, part: Range, style: Style, spans: Span[]): Spa
   );
 }
 
-function wrap(text: string, range: Range, style: Style): Change[] {
-  const isBlock = style === "code" && text.slice(range.from, range.to).includes("\n");
-  return [
-    insertion(range.from, isBlock ? "```\n" : MARKS[style], true),
-    insertion(range.to, isBlock ? "\n```" : MARKS[style], false),
-  ];
+/** Return the marks that go around some code. They differ from every run of backticks in it. */
+function codeMarks(code: string): [opening: string, closing: string] {
+  if (code.includes("\n")) return ["```\n", "\n```"];
+  const ticks = code.match(/`+/g)?.includes("`") ? "``" : "`";
+  return [code.startsWith("`") ? `${ticks} ` : ticks, code.endsWith("`") ? ` ${ticks}` : ticks];
+}
+
+function wrap({ from, to }: Range, opening: string, closing = opening): Change[] {
+  return [insertion(from, opening), insertion(to, closing)];
 }
 
 const unwrap = (span: Span): Change[] => [removal(span.from, span.inner.from), removal(span.inner.to, span.to)];
 
 /** Remove a span's marks, and put them back around its text outside the selection. */
-function turnOff(text: string, span: Span, selection: Range, spans: Span[]): Change[] {
-  if (span.style === "code" || span.style === "url") return unwrap(span);
-  const style = span.style;
+function turnOff(text: string, span: Span, style: Style, selection: Range, spans: Span[]): Change[] {
+  if (style === "code") return unwrap(span);
   const nested = spans.filter((other) => contains(span.inner, other));
   const plain = cover(selection, nested);
   const rest = [...trim(text, { from: span.inner.from, to: plain.from }), ...trim(text, { from: plain.to, to: span.inner.to })];
-  return [...unwrap(span), ...rest.flatMap((range) => wrap(text, range, style))];
+  return [...unwrap(span), ...rest.flatMap((range) => wrap(range, MARKS[style]))];
 }
 
-/** Put marks around a part. They take in the spans of the same style, and cut no code, URL or other pair of marks. */
-function turnOn(text: string, part: Range, style: Style, spans: Span[]): Change[] {
-  const isCut = (span: Span) => span.style === "code" || span.style === "url" || !contains(span.inner, part);
-  const whole = cover(part, spans.filter(isCut));
-  const merged = spans.filter((span) => span.style === style && contains(whole, span));
-  return [...merged.flatMap(unwrap), ...wrap(text, whole, style)];
+/** Widen a range over the spans that end where it begins, or begin where it ends. */
+function withNeighbors(range: Range, spans: Span[]): Range {
+  const from = spans.find((span) => span.to === range.from)?.from ?? range.from;
+  const to = spans.find((span) => span.from === range.to)?.to ?? range.to;
+  return { from, to };
+}
+
+/** Widen a part so that its marks cut no other span, and take in the spans of the same style that it touches. */
+function widen(part: Range, style: Style, spans: Span[]): Range {
+  const isCut = (span: Span) => span.style === "code" || span.style === "atom" || !contains(span.inner, part);
+  const same = spans.filter((span) => span.style === style);
+  return withNeighbors(cover(part, spans.filter(isCut)), same);
+}
+
+const unwrapWithin = (range: Range, style: Style, spans: Span[]): Change[] =>
+  spans.filter((span) => span.style === style && contains(range, span)).flatMap(unwrap);
+
+/** Make code of some ranges. Code shows marks as they are typed, because "__init__" isn't meant to be underlined. */
+function turnIntoCode(edit: Edit, ranges: Range[], selection: Range, spans: Span[]): Edit {
+  const { text } = edit;
+  const changes: Change[] = [];
+  const contents: string[] = [];
+  for (const range of ranges) {
+    const isBlock = text.slice(range.from, range.to).includes("\n");
+    const removals = isBlock ? [] : [...unwrapWithin(range, "code", spans), ...unescapeMarks(text, range, spans)];
+    const rest = applyChanges(text, removals, range);
+    const code = rest.text.slice(rest.from, rest.to);
+    changes.push(...removals, ...wrap(range, ...codeMarks(code)));
+    contents.push(code.replace(/\s/g, ""));
+  }
+  const isOutside = ({ from }: Change) => !ranges.some((range) => range.from <= from && from < range.to);
+  const isFaithful = (result: Edit) => {
+    const shown = glyphsOf(result.text).flatMap((glyph) => (glyph.styles.includes("code") ? glyph.text : []));
+    return contents.every((code) => shown.join("").includes(code));
+  };
+  return applyFaithfully(edit, { changes, escapes: escapeLiterals(text, spans).filter(isOutside), selection, isFaithful });
+}
+
+/** Return a test of whether a result differs from a text in nothing but one style. */
+function differsOnlyIn(style: Style | "quote", text: string): (result: Edit) => boolean {
+  const look = lookOf(text, style);
+  return (result) => lookOf(result.text, style) === look;
 }
 
 /** Without a selection, a style applies to what is typed next. */
@@ -137,20 +148,32 @@ export function hasStyle(edit: Edit, style: Style, spans = findSpans(edit.text))
 export function toggle(edit: Edit, style: Style): Edit {
   const { text } = edit;
   const spans = findSpans(text);
-  const parts = partsOf(edit, style, spans);
+  // The marks of bold and italic text can't touch, so the selection takes in such a neighbor.
+  const clashing = spans.filter((span) => span.style !== style && text[span.from] === MARKS[style][0]);
+  const isOn = hasStyle(edit, style, spans);
+  const parts = partsOf(edit, style, spans).map((part) => (isOn ? part : withNeighbors(part, clashing)));
   if (!parts.length) return toggleAtCaret(edit, style);
   const selection = { from: parts[0]?.from ?? edit.from, to: parts.at(-1)?.to ?? edit.to };
   const around = (part: Range) => spanAround(text, part, style, spans);
-  if (parts.every(around)) {
-    const styled = new Set(parts.flatMap((part) => around(part) ?? []));
-    const changes = [...styled].flatMap((span) => turnOff(text, span, selection, spans));
-    return applyChanges(text, changes, selection);
+  const keepsText = differsOnlyIn(style, text);
+  if (isOn) {
+    const styled = [...new Set(parts.flatMap((part) => around(part) ?? []))];
+    return applyFaithfully(edit, {
+      changes: styled.flatMap((span) => turnOff(text, span, style, selection, spans)),
+      escapes: escapeLiterals(text, spans, style === "code" ? styled : []),
+      unescapes: unescapeMarks(text, selection, spans),
+      selection,
+      isFaithful: keepsText,
+    });
   }
   // The parts of a list can't have their own marks if a span reaches across them.
   const isCrossed = spans.some((span) => parts.filter((part) => overlaps(span, part)).length > 1);
   const plainParts = isCrossed ? [selection] : parts.filter((part) => !around(part));
-  const changes = plainParts.flatMap((part) => turnOn(text, part, style, spans));
-  return applyChanges(text, changes, selection);
+  const ranges = plainParts.map((part) => widen(part, style, spans));
+  if (style === "code") return turnIntoCode(edit, ranges, selection, spans);
+  const changes = ranges.flatMap((range) => [...unwrapWithin(range, style, spans), ...wrap(range, MARKS[style])]);
+  const isFaithful = (result: Edit) => keepsText(result) && hasStyle(result, style);
+  return applyFaithfully(edit, { changes, escapes: escapeLiterals(text, spans), selection, isFaithful });
 }
 
 const quoteMarkOf = (text: string, line: Range) => QUOTE_MARK.exec(text.slice(line.from, line.to))?.[0] ?? "";
@@ -160,9 +183,13 @@ export const isQuote = (edit: Edit): boolean => linesOf(edit.text, edit).every((
 /** Quote the selected lines, or unquote them if all are quoted. */
 export function toggleQuote(edit: Edit): Edit {
   const { text } = edit;
-  const lines = linesOf(text, edit);
+  const spans = findSpans(text);
+  // A quote can't begin or end inside a span.
+  const selected = linesOf(text, edit);
+  const lines = linesOf(text, cover({ from: selected[0]?.from ?? edit.from, to: selected.at(-1)?.to ?? edit.to }, spans));
   const changes = isQuote(edit)
     ? lines.map((line) => removal(line.from, line.from + quoteMarkOf(text, line).length))
-    : lines.filter((line) => !quoteMarkOf(text, line)).map((line) => insertion(line.from, "> ", true));
-  return applyChanges(text, changes, edit);
+    : lines.filter((line) => !quoteMarkOf(text, line)).map((line) => insertion(line.from, "> "));
+  const isFaithful = differsOnlyIn("quote", text);
+  return applyFaithfully(edit, { changes, escapes: escapeLiterals(text, spans), selection: edit, isFaithful });
 }

@@ -168,7 +168,7 @@ function list(source: string, at: number, place: Place): { node: Node; end: numb
 /** A line break, or one character and all after it that begin nothing. */
 const PLAIN = /\n|[^][^\\`<@[h|*_~¯\n]*/y;
 /** The shrug keeps its arm, although the backslash looks like an escape. */
-const SHRUG = "¯\\_(ツ)_/¯";
+export const SHRUG = "¯\\_(ツ)_/¯";
 
 // All patterns below are sticky: `matchAt` tries them at one place, without copying the rest of the text.
 const TAG =
@@ -177,10 +177,10 @@ const ANGLED = /<((?:https?:\/\/|mailto:)[^\s<>]{1,2000})>/y;
 /** Full-width punctuation and double quotes end an address: they belong to the sentence around it. */
 const BARE = /https?:\/\/[^\s<“”«»、。〈〉《》「」『』【】〔〕〖〗！（），．：；？［］｛｝｡｢｣､]{1,2000}/y;
 const EVERYONE = /@(?:everyone|here)/y;
-const MASKED =
+export const MASKED =
   /\[((?:\\.|[^[\]\\\n]|\[[^[\]\\\n]{0,100}\]){1,500})\]\(<?((?:https?:\/\/|mailto:)[^\s()<>]*(?:\([^\s()<>]*\)[^\s()<>]*)*)>?(?: "[^"\n]{0,500}"| '[^'\n]{0,500}')?\)/y;
 
-function matchAt(pattern: RegExp, source: string, at: number): RegExpExecArray | null {
+export function matchAt(pattern: RegExp, source: string, at: number): RegExpExecArray | null {
   pattern.lastIndex = at;
   return pattern.exec(source);
 }
