@@ -40,6 +40,7 @@ export function TextField(props: Around & JSX.InputHTMLAttributes<HTMLInputEleme
     <Frame {...own} id={id}>
       <Dynamic
         component={props.type === "password" ? PasswordInput : "input"}
+        dir={(props.type ?? "text") === "text" || props.type === "search" ? "auto" : undefined}
         {...rest}
         id={id}
         class={styles.input}
@@ -56,7 +57,7 @@ export function TextArea(props: Around & JSX.TextareaHTMLAttributes<HTMLTextArea
   const [own, rest] = splitProps(props, ["label", "hint", "error", "plain", "entries"]);
   return (
     <Frame {...own} id={id}>
-      <textarea ref={(textarea) => autoGrow(textarea, () => rest.value)} {...rest} id={id} class={styles.input} />
+      <textarea ref={(textarea) => autoGrow(textarea, () => rest.value)} dir="auto" {...rest} id={id} class={styles.input} />
     </Frame>
   );
 }

@@ -27,7 +27,7 @@ export function ProfileNote(props: { id: Id }): JSX.Element {
   return (
     <section>
       <h3 id={label}>{people.note.label}</h3>
-      <textarea ref={(textarea) => autoGrow(textarea, note)} class={styles.note} aria-labelledby={label} placeholder={people.note.hint} maxlength="256" rows="1" value={note()} onInput={(event) => note.set(event.currentTarget.value)} onBlur={() => void save()} />
+      <textarea ref={(textarea) => autoGrow(textarea, note)} class={styles.note} dir="auto" aria-labelledby={label} placeholder={people.note.hint} maxlength="256" rows="1" value={note()} onInput={(event) => note.set(event.currentTarget.value)} onBlur={() => void save()} />
     </section>
   );
 }

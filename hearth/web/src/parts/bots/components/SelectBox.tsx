@@ -200,6 +200,7 @@ function List(props: Choosing & { id: string; name: string; button: HTMLElement;
         <input
           ref={search}
           type="search"
+          dir="auto"
           role="combobox"
           class={styles.search}
           autocomplete="off"

@@ -2,6 +2,7 @@
 // A native textarea does the editing, so input methods, autocorrect and undo work as everywhere else.
 import { createMemo, createSignal, type JSX, Show, Suspense } from "solid-js";
 import { lazy } from "../../../ui/loading/lazy.ts";
+import { forcedDirection } from "../../../core/messages/editor/direction.ts";
 import { EMOJI_PLACEHOLDER, masked, toPlain } from "../../../core/messages/editor/document.ts";
 import { highlight } from "../../../core/messages/editor/highlight.ts";
 import { codeAt } from "../../../core/messages/editor/syntax.ts";
@@ -81,6 +82,7 @@ export function Editor(props: EditorProps): JSX.Element {
   const autocomplete = createAutocomplete(model, () => props.allowSilent ?? false);
   const selectedRange = createSelectedRange(model, () => root);
   const segments = createMemo(() => highlight(model.resolved()));
+  const direction = createMemo(() => forcedDirection(model.resolved()));
   const isSuggesting = () => autocomplete.candidates().length > 0;
   const activeOption = () => (autocomplete.selected() < 0 ? "" : `${autocomplete.listId}-${autocomplete.selected()}`);
   // Input methods underline in the text's own color. Phone keyboards compose every word, so they are exempt.
@@ -113,12 +115,12 @@ export function Editor(props: EditorProps): JSX.Element {
 
   return (
     <div ref={root} class={styles.editor} data-framed={props.frameless ? undefined : ""} data-stacked={props.stacked ? "" : undefined}>
-      <div class={styles.layers} data-mirrored={isMirrored() ? "" : undefined} style={{ "--rows": props.rows ?? 1 }}>
+      <div class={styles.layers} data-mirrored={isMirrored() ? "" : undefined} data-direction={direction()} style={{ "--rows": props.rows ?? 1 }}>
         <Mirror segments={segments()} textarea={() => textarea} />
         <textarea
           {...props.attributes}
           ref={textarea}
-          dir="auto"
+          dir={direction() ?? "auto"}
           autocomplete="off"
           aria-autocomplete="list"
           aria-controls={isSuggesting() ? autocomplete.listId : props.attributes?.["aria-controls"]}

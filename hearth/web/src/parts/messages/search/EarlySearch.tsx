@@ -28,6 +28,7 @@ export function EarlySearch(): JSX.Element {
   return (
     <div data-search>
       <input
+        dir="auto"
         ref={field}
         class="unseen"
         aria-label={searchLabel}
