@@ -8,6 +8,7 @@ import { Button } from "../../../ui/Button.tsx";
 import { Dialog } from "../../../ui/Dialog.tsx";
 import { Icon } from "../../../ui/Icon.tsx";
 import { touch } from "../../../ui/media.ts";
+import { wheelZoom } from "../../../ui/wheelZoom.ts";
 import styles from "./CropDialog.module.css";
 
 const PAN_STEP = 0.05;
@@ -65,8 +66,7 @@ export function CropDialog(props: {
   };
   const onWheel = (event: WheelEvent) => {
     event.preventDefault();
-    // A pinch on a trackpad arrives as small steps with Ctrl.
-    setCrop(zoom(crop(), Math.exp(-event.deltaY / (event.ctrlKey ? 100 : 600)), inFrame(event)));
+    setCrop(zoom(crop(), wheelZoom(event), inFrame(event)));
   };
   const onKeyDown = (event: KeyboardEvent) => {
     if (event.ctrlKey || event.metaKey || event.altKey) return;

@@ -3,6 +3,7 @@ import PhotoSwipe from "photoswipe";
 import "photoswipe/style.css";
 import { type Accessor, createEffect, createSignal, on, onCleanup } from "solid-js";
 import { narrow } from "../../../ui/media.ts";
+import { wheelZoom } from "../../../ui/wheelZoom.ts";
 
 /** A slide with a size can be zoomed. Any other fills the screen. */
 export interface Item {
@@ -60,7 +61,6 @@ function createPhotoSwipe({ parent, index, onTap }: Options): PhotoSwipe {
     index: index(),
     loop: false,
     bgOpacity: 1,
-    wheelToZoom: true,
     imageClickAction: "zoom",
     tapAction: (_, { target }) => (target as Element).closest("figure, button") || onTap(),
     // A small image still grows, and a long screenshot fills the width.
@@ -75,6 +75,13 @@ function createPhotoSwipe({ parent, index, onTap }: Options): PhotoSwipe {
     ...NO_CONTROLS,
   });
   pswp.on("pointerDown", (event) => belongsToPlayer(event.originalEvent) && event.preventDefault());
+  pswp.on("wheel", (event) => {
+    // PhotoSwipe's own zoom treats a pinch as a slight turn of the wheel.
+    event.preventDefault();
+    const slide = pswp.currSlide;
+    const { clientX: x, clientY: y } = event.originalEvent;
+    if (slide?.isZoomable()) slide.zoomTo(slide.currZoomLevel * wheelZoom(event.originalEvent), { x, y });
+  });
   pswp.on("keydown", (event) => {
     const { key, target } = event.originalEvent;
     // A player seeks with the arrow keys, and another dialog may lie above.
