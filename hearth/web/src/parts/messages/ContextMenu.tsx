@@ -15,6 +15,7 @@ import { commandHooks } from "../bots/commands/hooks.ts";
 import { openDialog } from "../shell/dialogs.ts";
 import { copyIdItem } from "../shell/copyId.ts";
 import { joinSections } from "../shell/sections.ts";
+import { copyWire } from "./editor/clipboard.ts";
 import { albumItems, imageItems } from "./media/imageItems.ts";
 import { MenuQuote } from "./MenuQuote.tsx";
 import { quickReactionItems } from "./reactions/quickReactionItems.tsx";
@@ -39,7 +40,8 @@ function roleMenuItem(message: Message, of: Channel): MenuItem | false {
 export function menuOf(message: Message, of: Channel, row: Element, pressed?: Element): MenuItem[] {
   const can = actionsOf(message, of);
   const copying = [...albumItems(message), ...imageItems(row, pressed)];
-  if (textOf(message)) copying.push({ text: words.copyText, icon: "copy", run: () => void copy(textOf(message)) });
+  if (textOf(message))
+    copying.push({ text: words.copyText, icon: "copy", run: () => void copyWire(textOf(message), of.guild_id) });
   if (isEphemeral(message))
     return joinSections(copying, [{ text: words.dismiss, icon: "close", run: () => dismissMessage(message) }]);
   const canReport = isWrittenByPerson(message) && message.author.id !== myId();

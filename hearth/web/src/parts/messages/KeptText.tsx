@@ -3,7 +3,7 @@ import type { JSX } from "solid-js";
 import { common } from "../../i18n/common.ts";
 import { lost } from "../../i18n/lost.ts";
 import { Button } from "../../ui/Button.tsx";
-import { copy } from "../../ui/clipboard.ts";
+import { copyWire } from "./editor/clipboard.ts";
 import { withNames } from "./editor/labels.ts";
 import styles from "./KeptText.module.css";
 
@@ -13,7 +13,7 @@ export function KeptText(props: { text: string; guildId?: string; note: string }
     <div class={styles.kept}>
       <p class="soft small">{props.note}</p>
       <textarea readonly dir="auto" rows={Math.min(8, text().split("\n").length + 1)} aria-label={lost.draft} value={text()} />
-      <Button icon="copy" onClick={() => void copy(text())}>
+      <Button icon="copy" onClick={() => void copyWire(props.text, props.guildId)}>
         {common.copy}
       </Button>
     </div>

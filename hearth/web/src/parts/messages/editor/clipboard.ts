@@ -1,14 +1,23 @@
 // Copy, cut and paste. Other programs get names, and a paste into an editor restores what the names stood for.
-import { type Doc, masked, slice, toPlain, toWire, wholeTokens } from "../../../core/messages/editor/document.ts";
+import { type Doc, fromWire, masked, slice, toPlain, toWire, wholeTokens } from "../../../core/messages/editor/document.ts";
 import { codeAt, scan } from "../../../core/messages/editor/syntax.ts";
 import { link } from "../../../core/messages/editor/format.ts";
 import { addressIn } from "../../../core/messages/links.ts";
+import type { Id } from "../../../core/api/types.ts";
+import { copy } from "../../../ui/clipboard.ts";
+import { labelOf } from "./labels.ts";
 import type { EditorModel } from "./model.ts";
 
 const WIRE_TYPE = "application/x-hearth-message";
 
 /** The clipboards of phones drop custom types, so the page remembers its last copy too. */
 let lastCopy: Doc | undefined;
+
+/** Copy wire text that isn't in an editor, such as a message. */
+export function copyWire(wire: string, guildId: Id | undefined): Promise<void> {
+  lastCopy = fromWire(wire, (tag) => labelOf(tag, guildId));
+  return copy(toPlain(lastCopy), lastCopy.tokens.length ? { [WIRE_TYPE]: toWire(lastCopy) } : undefined);
+}
 
 export function handleCopy(event: ClipboardEvent, model: EditorModel): void {
   const selection = model.selection();
