@@ -30,6 +30,7 @@ export const messages = texts("messages", {
   imageNotCopied: "Couldn't copy the image. Save it instead.",
   save: "Save for later",
   saved: "Saved. Find it in your inbox.",
+  alreadySaved: "This message is already in your inbox, under Saved.",
   remind: "Remind me…",
   copyText: "Copy text",
   report: "Report message",
@@ -64,6 +65,8 @@ export const messages = texts("messages", {
     keys: "Enter to {save}, Esc to {cancel}",
     save: "save",
     cancel: "cancel",
+    deleted: "The message that you were editing was deleted.",
+    deletedWithText: "The message that you were editing was deleted. Your text is now a draft in that channel.",
   },
   pending: {
     failed: "Not sent: {text}",

@@ -2,7 +2,7 @@
 import { request } from "../../api/client.ts";
 import type { Id, Message } from "../../core/api/types.ts";
 import { apply } from "../../store/index.ts";
-import { noteSaved, type SavedMessage, savedChanges } from "../../store/messages/saved.ts";
+import { noteSaved, saved, type SavedMessage, savedChanges } from "../../store/messages/saved.ts";
 import { learn } from "../../store/users/users.ts";
 import { fresh } from "../shell/fresh.ts";
 
@@ -19,6 +19,14 @@ export async function loadSaved(): Promise<void> {
 export async function save(message: Pick<Message, "id" | "channel_id">, dueMs?: number | null): Promise<void> {
   const due_at = dueMs ? new Date(dueMs).toISOString() : dueMs;
   apply("SAVED_MESSAGE_CREATE", await request<SavedMessage>("PUT", path(message.channel_id, message.id), { body: { due_at } }));
+}
+
+/** Save a message unless it's saved already. Return whether that changed anything. */
+export async function saveOnce(message: Pick<Message, "id" | "channel_id">): Promise<boolean> {
+  if (!saved.list) await loadSaved();
+  if (saved.list?.some(({ save_data }) => save_data.message_id === message.id)) return false;
+  await save(message);
+  return true;
 }
 
 export async function unsave(channelId: Id, messageId: Id): Promise<void> {

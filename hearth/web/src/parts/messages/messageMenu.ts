@@ -106,8 +106,8 @@ export function actionsOf(message: Message, of: Channel): MessageActions {
   if (may(channel, "READ_MESSAGE_HISTORY")) {
     found.unread = () => void attempt(() => actions.unread(message));
     found.later = () => void attempt(async () => {
-      await (await import("../../actions/messages/saved.ts")).save(message);
-      say(words.saved);
+      const { saveOnce } = await import("../../actions/messages/saved.ts");
+      say((await saveOnce(message)) ? words.saved : words.alreadySaved);
     });
   }
   if ((own || may(channel, "MANAGE_MESSAGES")) && !UNDELETABLE.has(message.type)) {

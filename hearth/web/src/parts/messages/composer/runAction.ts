@@ -9,6 +9,8 @@ import { editor } from "../../../i18n/editor.ts";
 import { messages, stretches } from "../../../store/messages/messages.ts";
 import { outgoingIn } from "../../../store/messages/outbox.ts";
 import type { ReplyTarget } from "../../../store/messages/targets.ts";
+import { memberOf } from "../../../store/guilds/guilds.ts";
+import { myId } from "../../../store/users/session.ts";
 import { say } from "../../../ui/toast.tsx";
 import { openDialog } from "../../shell/dialogs.ts";
 import { withNames } from "../editor/labels.ts";
@@ -46,8 +48,9 @@ async function runCommand(command: "nick" | "thread", name: string, channel: Cha
   if (!guildId || !isAvailable(command, channel)) throw new Error(editor.errors.unavailable({ command }));
   if (command === "nick") {
     const { rename } = await import("../../../actions/guilds/guilds.ts");
+    const before = memberOf(guildId, myId())?.nick ?? "";
     await rename(guildId, "@me", name || null);
-    say(name ? editor.nicknameChanged({ name }) : editor.nicknameReset);
+    if (name !== before) say(name ? editor.nicknameChanged({ name }) : editor.nicknameReset);
   } else if (name) {
     const { startThread } = await import("../../../actions/threads/threads.ts");
     const thread = await startThread(channel, name);
