@@ -209,6 +209,7 @@ async def test_a_voice_message_is_recorded_and_played(server: Server, browser: B
         "group", name="Voice message"
     )
     await expect(sound).to_have_accessible_name(re.compile(r"^Voice message, 0:\d\d$"))
+    await expect(sound.get_by_role("link", name="Download")).to_be_visible()
     # A tone has the same volume everywhere except at its start.
     high = "bars => bars.filter((bar) => bar.height.baseVal.value > 20).length"
     assert await sound.locator("rect").evaluate_all(high) > 24

@@ -1,5 +1,5 @@
 // A message's way to the server: shown at once, sent in order, and sent again until the server has it.
-import { batch, createEffect, createMemo, createRoot, onCleanup, untrack } from "solid-js";
+import { batch, createEffect, createMemo, createRoot, on, onCleanup, untrack } from "solid-js";
 import { request } from "../../api/client.ts";
 import { ProxyRefusal } from "../../api/proxy.ts";
 import { Refusal } from "../../core/api/refusal.ts";
@@ -16,11 +16,12 @@ import { adoptEarlier, amend, draftConsent, enqueue, failed, filesReady, nextWri
 import { isCatchingUp } from "../../store/notifications/catchUp.ts";
 import { isCovered, isOnScreen } from "../../store/shell/place.ts";
 import { session } from "../../store/users/session.ts";
-import { addUpload, changeUpload, claimAbandonedUploads, claimUploads, dropUpload, type Upload, uploads, uploadsIn, uploadsOf } from "../../store/messages/uploads.ts";
+import { addUpload, changeUpload, claimAbandonedUploads, claimKeptUploads, claimUploads, dropUpload, type Upload, uploads, uploadsIn, uploadsOf } from "../../store/messages/uploads.ts";
 import { resolveNames } from "./editor/mentions.ts";
 import { nameEmoji } from "./emojiNames.ts";
 import type { Recorded } from "./media/recording.ts";
 import { addFile, cancelUpload, startUpload } from "./media/uploads.ts";
+import { keepsOrder, nextToSend } from "./order.ts";
 import { sawNotice } from "../../store/community/notice.ts";
 
 const FIRST_WAIT_MS = 300;
@@ -50,11 +51,6 @@ let wake: (() => void)[] = [];
 /** The parts of a message that a person chooses. */
 export type Written = Partial<Pick<Outgoing, "content" | "files" | "stickers" | "replyTo" | "ping" | "silent" | "consent">> & { recording?: Recorded };
 
-/** Messages that are written offline keep their order only behind uploads that take about a second. */
-const BRIEF_UPLOAD_BYTES = 64_000;
-
-const unsentBytes = () => uploads.reduce((sum, one) => sum + (one.state === "sending" ? one.size : 0), 0);
-
 /** Return whether a message's files are in another tab, which may be frozen or closed. */
 const uploadsElsewhere = (message: Outgoing) => Boolean(message.uploading) && !message.failed && !uploadsOf(message.nonce).length;
 
@@ -65,7 +61,7 @@ export function send(channelId: Id, { recording, ...written }: Written, attached
   const files = attached ? uploadsIn(channelId) : [];
   const content = nameEmoji(written.content ?? "", channels[channelId]?.guild_id);
   const consent = written.consent ?? (attached ? draftConsent(channelId) : sawNotice(channelId));
-  const inOrder = session.connection !== "ready" && unsentBytes() <= BRIEF_UPLOAD_BYTES && !outgoingIn(channelId).some(uploadsElsewhere);
+  const inOrder = keepsOrder(channelId);
   const isOffScreen = isCatchingUp() ? !isViewed(channelId) : isCovered() || (!isOnScreen(channelId) && !isViewed(channelId));
   // Unless the author follows the end of the timeline, it has loaded messages that they never saw.
   const stretch = !isOffScreen && isBeingRead(channelId) && !isKeptUnread(channelId) ? stretches[channelId] : undefined;
@@ -76,7 +72,10 @@ export function send(channelId: Id, { recording, ...written }: Written, attached
   batch(() => {
     for (const one of files) changeUpload(one.key, { nonce });
   });
+  if (inOrder) adoptEarlier(channelId);
   flush();
+  // The tab that has an earlier message's files may be frozen, and this message would wait for it.
+  if (inOrder) for (const one of outgoingIn(channelId).filter(uploadsElsewhere)) void claimKeptUploads(one.nonce);
 }
 
 /** Send all queued messages; called for each new one, and when the connection is back. */
@@ -131,7 +130,13 @@ export function takeBack(nonce: string): void {
   settle(nonce);
 }
 
-// A message leaves when its last file is uploaded. Messages without files don't wait for it.
+// The messages behind an upload also go on if it fails, is discarded, or is sent by another tab.
+createRoot(() => {
+  const uploading = createMemo(() => outbox.filter((one) => one.uploading && !one.failed).length);
+  createEffect(on(uploading, (count, before = 0) => count < before && flush()));
+});
+
+// A message leaves when its last file is uploaded.
 createRoot(() => {
   createEffect(() => {
     const ended = uploads.filter((one) => one.nonce && one.state !== "sending").map((one) => one.nonce as string);
@@ -209,9 +214,7 @@ async function pump(channelId: Id): Promise<void> {
     let wait = FIRST_WAIT_MS;
     for (;;) {
       adoptEarlier(channelId);
-      const queue = outbox.filter((one) => one.channel_id === channelId && !one.failed);
-      const first = queue.findIndex((one) => one.uploading);
-      const next = queue.find((one, at) => !one.uploading && !(one.inOrder && first >= 0 && first < at));
+      const next = nextToSend(channelId);
       if (!next || session.phase !== "in") return;
       // A page that started offline has only the device's clock to date an attempt. READY sends the message.
       if (lastServerTime() === undefined && session.connection !== "ready") return;

@@ -19,6 +19,7 @@ import { Markdown } from "./markup/Markdown.tsx";
 import styles from "./Message.module.css";
 import { plainText } from "./markup/plainText.ts";
 import { memberRoleIcon } from "../guilds/roles/RoleIcon.tsx";
+import { pendingFileName, PendingFiles, pendingFiles } from "./PendingFiles.tsx";
 import { Stickers } from "./media/Stickers.tsx";
 
 /** Most messages arrive sooner, and a label would only flicker. */
@@ -44,7 +45,8 @@ export function Pending(props: {
   const isLate = createIsLate();
   const compact = () => density() === "compact";
   const label = () => {
-    const text = plainText(found?.content ?? "", guildId()) || found?.stickers?.[0]?.name || words.brief.files;
+    const files = found && pendingFiles(found).map(pendingFileName).join(", ");
+    const text = plainText(found?.content ?? "", guildId()) || found?.stickers?.[0]?.name || files || words.brief.files;
     return now()?.failed ? words.pending.failed({ text }) : words.pending.sending({ text });
   };
   const toComposer = () => {
@@ -78,9 +80,7 @@ export function Pending(props: {
             <Show when={one().content}>
               <Markdown class={styles.text} text={one().content} guildId={guildId()} />
             </Show>
-            <Show when={now()?.files ?? one().files}>
-              {(files) => <p class="soft small">{files().map((file) => (file.spoken ? words.brief.voice : file.filename)).join(", ")}</p>}
-            </Show>
+            <PendingFiles message={now() ?? one()} />
             <Stickers list={one().stickers} />
             <Show when={now()?.failed} fallback={<Waiting nonce={props.nonce} />}>
               {(reason) => (

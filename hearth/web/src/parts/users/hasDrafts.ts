@@ -6,8 +6,8 @@ import { readAll } from "../../store/shell/kept.ts";
 import { myId } from "../../store/users/session.ts";
 import { hasFormDrafts } from "../shell/drafts.ts";
 
-/** The stored drafts of all tabs: a composer's text, its files, and the title of a forum post. */
-const STORED_KINDS = ["draft", "uploads", "postTitle"];
+/** The stored drafts of all tabs: a composer's text, its files, an edit, a poll, and the title of a forum post. */
+const STORED_KINDS = ["draft", "uploads", "edit", "poll", "postTitle"];
 
 /** Return whether there is text or a file that was neither sent nor saved. A full storage leaves drafts only in memory. */
 export function hasDrafts(): boolean {

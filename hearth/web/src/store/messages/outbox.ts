@@ -4,8 +4,9 @@ import { createStore, produce } from "solid-js/store";
 import type { Id, Message, StickerItem } from "../../core/api/types.ts";
 import { composer } from "../../i18n/composer.ts";
 import type { Reducers } from "../events.ts";
-import { keep, readAll, watchOtherTabs } from "../shell/kept.ts";
+import { keep, read, readAll, watchOtherTabs } from "../shell/kept.ts";
 import { myId } from "../users/session.ts";
+import { editedTextsIn } from "./edits.ts";
 import { dropUpload, hasUploads, leaveUploads, restoreUploads, uploadsIn, uploadsOf } from "./uploads.ts";
 import { noteWriting, sawNotice } from "../community/notice.ts";
 
@@ -29,7 +30,7 @@ export interface Outgoing {
   files?: SentFile[];
   /** Files are still being uploaded for it. */
   uploading?: boolean;
-  /** Written without a connection: it then follows earlier messages, even if they have small files to upload. */
+  /** Written without a connection: it then follows earlier messages, even if they have files to upload. */
   inOrder?: boolean;
   stickers?: StickerItem[];
   replyTo?: Id;
@@ -120,6 +121,7 @@ export function adoptEarlier(channelId: Id): void {
   const newest = outgoingIn(channelId).findLast((one) => !one.failed);
   if (!newest) return;
   const earlier = storedMessages(myId()).filter((one) => one.channel_id === channelId && !one.failed && one.at < newest.at);
+  if (newest.inOrder) return merge(earlier);
   // An upload stays with its tab, and so do the messages that wait for it.
   const uploadAt = earlier.find((one) => one.uploading)?.at ?? Infinity;
   merge(earlier.filter((one) => !one.uploading && !(one.inOrder && one.at > uploadAt)));
@@ -159,8 +161,9 @@ export function outgoingIn(channelId: Id): Outgoing[] {
 export function settle(nonce: string | number | undefined): void {
   if (nonce === undefined || !outbox.some((one) => one.nonce === nonce)) return;
   goesOn(String(nonce));
-  setOutbox((all) => all.filter((one) => one.nonce !== nonce));
+  // The stored copy goes first, or the next message would adopt it.
   save(nameOf(String(nonce)), null);
+  setOutbox((all) => all.filter((one) => one.nonce !== nonce));
   for (const upload of uploadsOf(String(nonce))) dropUpload(upload.key);
 }
 
@@ -194,9 +197,11 @@ export function draftOf(channelId: Id): string {
 
 export const hasDraftText = (): boolean => Object.values(drafts).some((text) => text?.trim());
 
-/** Return all text of a channel that the server does not have: messages on their way, then the draft. */
+/** Return all text of a channel that the server does not have: messages on their way, edits, then the draft. */
 export function unsentIn(channelId: Id): string {
-  return [...outgoingIn(channelId).map((one) => one.content), draftOf(channelId)].filter((text) => text.trim()).join("\n\n");
+  const queued = outgoingIn(channelId).map((one) => one.content);
+  const postTitle = read(`postTitle.${myId()}.${channelId}`, "");
+  return [...queued, ...editedTextsIn(channelId), postTitle, draftOf(channelId)].filter((text) => text.trim()).join("\n\n");
 }
 
 /** Return whether the notice of a public archive was shown for all of a composer's text and files. */
@@ -220,7 +225,11 @@ export function returnToDraft(channelId: Id, text: string, hasConsent = false): 
 
 watchOtherTabs<string>(() => `draft.${myId()}.`, (channelId, text) => setDrafts({ [channelId]: text ?? undefined }));
 // A message that another tab has sent, discarded or taken back must not leave from this one.
-watchOtherTabs<Outgoing>(() => `outbox.${myId()}.`, (nonce, message) => message ?? settle(nonce));
+watchOtherTabs<Outgoing>(() => `outbox.${myId()}.`, (nonce, message) => {
+  if (!message) settle(nonce);
+  // Later messages don't wait for an upload that has failed there.
+  else if (message.failed && !uploadsOf(nonce).length) setOutbox((one) => one.nonce === nonce && Boolean(one.uploading), "failed", message.failed);
+});
 
 export const reducers: Reducers = {
   MESSAGE_CREATE(d: Message) {

@@ -5,7 +5,7 @@ import type { Id } from "../../core/api/types.ts";
 import { deviceNow } from "../../core/time/serverClock.ts";
 import { keep, read, readAll, watchOtherTabs } from "../shell/kept.ts";
 import { sawNotice } from "../community/notice.ts";
-import { dropFile } from "./files.ts";
+import { dropFile, keptFile } from "./files.ts";
 
 /** The server deletes an upload after a day, so an older one is checked, and sent again if it's gone. */
 const TRUSTED_MS = 23 * 3_600_000;
@@ -151,6 +151,14 @@ export function claimUploads(nonce: string): void {
 export async function claimAbandonedUploads(nonce: string): Promise<void> {
   const [other] = findHolder(nonce) ?? [];
   if (other && (await isClosed(other))) claimUploads(nonce);
+}
+
+/** Move the files of a queued message to this tab if the browser's database has all that aren't uploaded yet. */
+export async function claimKeptUploads(nonce: string): Promise<void> {
+  const [, list = []] = findHolder(nonce) ?? [];
+  const unsent = list.filter((one) => one.nonce === nonce && one.state !== "there");
+  const copies = await Promise.all(unsent.map((one) => keptFile(one.key)));
+  if (copies.every(Boolean)) claimUploads(nonce);
 }
 
 /** Return whether a tab has closed. Without locks, a frozen one counts too. */

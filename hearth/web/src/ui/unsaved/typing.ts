@@ -24,7 +24,9 @@ export function trackTyping(form: HTMLElement): () => boolean {
     const field = fieldOf(event);
     if (field) edited.add(field);
   });
-  return () => [...edited].some((field) => field.isConnected && field.value.trim() && field.value !== originals.get(field));
+  const isNew = (field: Field) => field.isConnected && field.value.trim() && field.value !== originals.get(field);
+  // `data-restored` marks text that was typed before a reload.
+  return () => [...edited].some(isNew) || form.querySelector("[data-restored]") !== null;
 }
 
 /** While the calling component has text, the router consults its guard, and the browser asks before it unloads. */

@@ -21,7 +21,7 @@ interface Target {
 /** Phones and tablets, whose links are often slow and often break. */
 export const isMobile = (): boolean => matchMedia("(pointer: coarse)").matches;
 
-const isOffline = () => session.connection !== "ready" || session.isSilent || session.needsProxyLogin;
+export const isOffline = (): boolean => session.connection !== "ready" || session.isSilent || session.needsProxyLogin;
 
 /** Upload a file, or the rest of it if the server has named it already. Errors have a message for the user. */
 export async function transferFile(upload: Upload, file: File, signal: AbortSignal): Promise<void> {

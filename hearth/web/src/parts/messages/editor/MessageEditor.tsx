@@ -1,12 +1,13 @@
 // A message while its author edits it. Enter saves the change, Escape cancels it.
-import { createSignal, type JSX, onMount, Show } from "solid-js";
+import { createRoot, createSignal, type JSX, onMount, Show } from "solid-js";
 import { edit } from "../../../actions/messages/messages.ts";
 import { withdrawEdit } from "../../../actions/messages/unfinished.ts";
 import { convertEmoticons } from "../../../core/messages/editor/shorthand.ts";
+import { Refusal } from "../../../core/api/refusal.ts";
 import type { Message } from "../../../core/api/types.ts";
 import { composer } from "../../../i18n/composer.ts";
 import { messages } from "../../../i18n/messages.ts";
-import { carried } from "../../../store/shell/carried.ts";
+import { setUnsavedEdit, storeEdit, unsavedEdits } from "../../../store/messages/edits.ts";
 import { channels } from "../../../store/guilds/channels.ts";
 import { emoticons } from "../../../store/shell/prefs.ts";
 import { slim, touch } from "../../../ui/media.ts";
@@ -20,16 +21,18 @@ import type { EditorModel } from "./model.ts";
 import { maxMessageLength } from "../../../store/shell/serverConfig.ts";
 import { noteWriting, sawNotice } from "../../../store/community/notice.ts";
 import { EditedFiles } from "./EditedFiles.tsx";
+import { rescueOrphanedEdits } from "./orphanedEdits.ts";
 import { askToDiscard } from "../../../ui/Dialog.tsx";
 
-/** Unsaved changes by message ID. They survive a visit to another channel. */
-const unsaved: Map<string, string> = new Map<string, string>(carried("edits", () => [...unsaved]));
+createRoot(rescueOrphanedEdits);
+
 /** The messages whose editor has tried to save. Other stored edits aren't the editor's to withdraw. */
 const attempted = new Set<string>();
 
 export function MessageEditor(props: { message: Message; onDone: () => void }): JSX.Element {
   const { id, channel_id: channelId, content: original } = props.message;
-  const [text, setText] = createSignal(unsaved.get(id) ?? original);
+  const unsaved = () => unsavedEdits[id]?.text;
+  const text = () => unsaved() ?? original;
   // Text typed during a request can be saved before that request ends.
   const [runningSaves, setRunningSaves] = createSignal(0);
   const isSaving = () => runningSaves() > 0;
@@ -42,10 +45,10 @@ export function MessageEditor(props: { message: Message; onDone: () => void }): 
   });
 
   function close(): void {
-    unsaved.delete(id);
     if (attempted.delete(id)) withdrawEdit(channelId, id);
     noteWriting(channelId, `edit.${id}`, true, false);
     props.onDone();
+    setUnsavedEdit(id, undefined);
   }
 
   function cancel(): void {
@@ -68,11 +71,16 @@ export function MessageEditor(props: { message: Message; onDone: () => void }): 
     const count = Array.from(content).length;
     if (count > maxMessageLength(message.content))
       return say(composer.tooLong({ count, limit: maxMessageLength(message.content) }), true);
-    const submitted = unsaved.get(id);
+    const submitted = unsaved();
     attempted.add(id);
-    await edit(message, content, consent);
+    storeEdit(id, false);
+    await edit(message, content, consent).catch((error: unknown) => {
+      // An edit without a response stays stored with its request.
+      storeEdit(id, !(error instanceof Refusal && error.status === 0) || unsaved() !== submitted);
+      throw error;
+    });
     // Text typed during the request is not saved yet.
-    if (unsaved.get(id) === submitted) close();
+    if (unsaved() === submitted) close();
   }
 
   function submit(): void {
@@ -106,8 +114,8 @@ export function MessageEditor(props: { message: Message; onDone: () => void }): 
         value={text()}
         attributes={{ "data-edit": "", "aria-label": messages.editor.label }}
         onChange={(value) => {
-          noteWriting(channelId, `edit.${id}`, unsaved.has(id), true);
-          unsaved.set(id, setText(value));
+          noteWriting(channelId, `edit.${id}`, unsaved() !== undefined, true);
+          setUnsavedEdit(id, { channelId, text: value });
         }}
         onSubmit={submit}
         onKey={(event) => {

@@ -1,10 +1,12 @@
 // The form of a new poll.
-import { For, type JSX, Show } from "solid-js";
+import { createEffect, For, type JSX, Show } from "solid-js";
 import { createStore } from "solid-js/store";
 import { createPoll, type PollForm } from "../../../actions/messages/polls.ts";
 import type { Id } from "../../../core/api/types.ts";
 import { polls } from "../../../i18n/polls.ts";
 import { channels } from "../../../store/guilds/channels.ts";
+import { keep, read } from "../../../store/shell/kept.ts";
+import { myId } from "../../../store/users/session.ts";
 import { Button, IconButton } from "../../../ui/Button.tsx";
 import { Dialog } from "../../../ui/Dialog.tsx";
 import { Switch, TextField } from "../../../ui/Field.tsx";
@@ -22,11 +24,21 @@ const HOURS = [1, 4, 8, 24, 72, 168, 336];
 
 export function NewPoll(props: { channelId: Id; onClose: () => void }): JSX.Element {
   const blank = () => ({ text: "", emoji: null });
-  const [form, setForm] = createStore<PollForm>({ question: "", answers: [blank(), blank()], hours: 24, multiple: false });
+  // The form is stored while it's open, so that it comes back after a reload.
+  const storageKey = `poll.${myId()}.${props.channelId}`;
+  const stored = read<{ form: PollForm; consent: boolean } | null>(storageKey, null);
+  const [form, setForm] = createStore<PollForm>(stored?.form ?? { question: "", answers: [blank(), blank()], hours: 24, multiple: false });
   const given = () => form.answers.filter((one) => one.text.trim() || one.emoji);
   const ready = () => form.question.trim() !== "" && given().length > 0;
-  const consent = watchNotice(props.channelId);
-  const post = sending(() => createPoll(props.channelId, { ...form, answers: given() }, consent()).then(props.onClose));
+  const sawNotice = watchNotice(props.channelId);
+  const consent = () => sawNotice() && (stored?.consent ?? true);
+  createEffect(() => keep(storageKey, form.question.trim() || given().length ? { form, consent: consent() } : null));
+  const { onClose } = props;
+  const close = () => {
+    keep(storageKey, null);
+    onClose();
+  };
+  const post = sending(() => createPoll(props.channelId, { ...form, answers: given() }, consent()).then(close));
   let list!: HTMLDivElement;
   const focus = (index: number) => [...list.querySelectorAll<HTMLElement>("input[maxlength]")].at(index)?.focus();
   const add = () => {
@@ -50,7 +62,7 @@ export function NewPoll(props: { channelId: Id; onClose: () => void }): JSX.Elem
       title={text.title}
       intro={text.intro}
       cancel
-      onClose={props.onClose}
+      onClose={close}
       onSubmit={() => ready() && void post.send()}
       actions={
         <Button type="submit" kind="primary" busy={post.busy()} disabled={!ready()}>
@@ -59,7 +71,7 @@ export function NewPoll(props: { channelId: Id; onClose: () => void }): JSX.Elem
       }
     >
       <TextField label={text.question} maxlength="300" dir="auto" autocomplete="off" value={form.question} onInput={(event) => setForm("question", event.currentTarget.value)} onKeyDown={(event) => next(event, -1)} />
-      <div ref={list} class={styles.answers}>
+      <div ref={list} class={styles.answers} data-restored={stored ? "" : undefined}>
         <For each={form.answers}>
           {(answer, index) => (
             <div class={styles.line}>

@@ -4,9 +4,10 @@ import { createStore } from "solid-js/store";
 import { read } from "../../../actions/messages/messages.ts";
 import { type Channel, ChannelType, type Id } from "../../../core/api/types.ts";
 import { forums as text } from "../../../i18n/forums.ts";
+import { lost } from "../../../i18n/lost.ts";
 import { may } from "../../../store/guilds/channels.ts";
 import { keep, read as readStored, remembered } from "../../../store/shell/kept.ts";
-import { draftOf as unsentText } from "../../../store/messages/outbox.ts";
+import { draftOf as unsentText, unsentIn } from "../../../store/messages/outbox.ts";
 import { forgetFirstMessages, keepFirstMessages } from "../../../store/threads/posts.ts";
 import { hasNews } from "../../../store/notifications/reads.ts";
 import { uploadsIn } from "../../../store/messages/uploads.ts";
@@ -14,6 +15,7 @@ import { Button } from "../../../ui/Button.tsx";
 import { below, Menu, type MenuItem, type Spot } from "../../../ui/Menu.tsx";
 import { draftOf } from "../../shell/drafts.ts";
 import { whyHeld } from "../../moderation/held.ts";
+import { KeptText } from "../../messages/KeptText.tsx";
 import { Markdown } from "../../messages/markup/Markdown.tsx";
 import { FindField } from "../FindField.tsx";
 import { foundThreads } from "../found.ts";
@@ -120,6 +122,7 @@ export default function Forum(props: { forum: Channel }): JSX.Element {
           </div>
           <Show when={!mayPost()}>
             <p class="soft small">{whyHeld(forum.guild_id) ?? text.closed}</p>
+            <Show when={unsentIn(id)}>{(unsent) => <KeptText text={unsent()} guildId={forum.guild_id} note={lost.keptHere} />}</Show>
           </Show>
         </Show>
         <h2 class={isWriting() && searching() && found.threads().length ? styles.heading : "unseen"}>{isWriting() && searching() ? text.similar : text.posts}</h2>

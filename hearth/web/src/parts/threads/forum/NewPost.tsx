@@ -17,7 +17,7 @@ import { sending } from "../../../ui/sending.ts";
 import { focusComposer } from "../../messages/composer/active.ts";
 import { DropFiles } from "../../messages/composer/DropFiles.tsx";
 import { UploadTray } from "../../messages/composer/UploadTray.tsx";
-import { type Draft, draftOf as fieldDraft } from "../../shell/drafts.ts";
+import type { Draft } from "../../shell/drafts.ts";
 import { attachFiles, attachPaste } from "../../messages/editor/attachments.ts";
 import { EditorField } from "../../messages/editor/EditorField.tsx";
 import { openThread } from "../navigation.ts";
@@ -25,6 +25,8 @@ import styles from "./Forum.module.css";
 import { existing, PostTags, requiresTag } from "./Tags.tsx";
 import { maxMessageLength } from "../../../store/shell/serverConfig.ts";
 import { PublicNotice } from "../../community/archive/PublicNotice.tsx";
+import { keep, read } from "../../../store/shell/kept.ts";
+import { myId } from "../../../store/users/session.ts";
 import { sawNotice } from "../../../store/community/notice.ts";
 
 const text = forums.new;
@@ -32,9 +34,9 @@ const text = forums.new;
 export function NewPost(props: { forum: Channel; title: Draft; onClose: () => void }): JSX.Element {
   const { forum, title } = props;
   const { id } = forum;
-  const tagDraft = fieldDraft(`${id}.tags`, () => "");
-  const tags = () => tagDraft().split(",").filter(Boolean);
-  const setTags = (ids: Id[]) => tagDraft.set(ids.join());
+  const tagsKey = `postTags.${myId()}.${id}`;
+  const [tags, showTags] = createSignal(read<Id[]>(tagsKey, []));
+  const setTags = (ids: Id[]) => keep(tagsKey, showTags(ids).length ? ids : null);
   const [tried, setTried] = createSignal(false);
   let form!: HTMLFormElement;
   let picker!: HTMLInputElement;
@@ -56,7 +58,7 @@ export function NewPost(props: { forum: Channel; title: Draft; onClose: () => vo
     const made = await createPost(forum, title().trim(), message(), existing(forum, tags()), draftConsent(id) && sawNotice(id, "title"));
     draft(id, "");
     title.clear();
-    tagDraft.clear();
+    setTags([]);
     props.onClose();
     openThread(made);
     // The form is gone, and the composer of the post follows it.
