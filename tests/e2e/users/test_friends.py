@@ -149,3 +149,37 @@ async def test_a_deleted_account_shows_as_deleted_in_an_open_conversation(
     await expect(main).to_contain_text("Deleted user")
     await expect(main).not_to_contain_text("gone")
     await expect(main).not_to_contain_text("This is the start of your conversation")
+
+
+async def test_a_read_only_dm_says_why_and_offers_the_next_step(
+    server: Server, browser: Browser, clients: Callable[[str], Client]
+) -> None:
+    eye, own, bob = Inspector(), clients("ann"), clients("bob")
+    bob_id = (await bob.get("/users/@me")).body["id"]
+    guild = (await own.get("/users/@me/guilds")).body[0]["id"]
+    dm = (await own.post("/users/@me/channels", {"recipient_id": bob_id})).body["id"]
+    await bob.post(f"/channels/{dm}/messages", {"content": "Hello"})
+    phone = {"width": 320, "height": 640}
+    ann = await WebUser.open(browser, server, "ann", path=f"/channels/@me/{dm}", viewport=phone)
+    main, composer = ann.page.get_by_role("main"), ann.page.locator("[data-composer]")
+    await expect(composer).to_be_visible()
+
+    await own.put(f"/users/@me/relationships/{bob_id}", {"type": 2})
+    await expect(main).to_contain_text("You blocked this user")
+    await expect(composer).to_have_count(0)
+    await eye.look(ann.page, "blocked")
+    await main.get_by_role("button", name="Unblock").click()
+    await expect(composer).to_be_visible()
+
+    await own.patch("/users/@me/settings", {"restricted_guilds": [guild]})
+    await expect(main.get_by_role("button", name="Open privacy settings")).to_be_visible()
+    await own.patch("/users/@me/settings", {"restricted_guilds": []})
+    await expect(composer).to_be_visible()
+
+    await bob.delete(f"/users/@me/guilds/{guild}")
+    await main.get_by_role("button", name="Add friend").click()
+    await expect(main.get_by_role("button", name="Friend request sent")).to_be_disabled()
+    ann_id = (await own.get("/users/@me")).body["id"]
+    await bob.put(f"/users/@me/relationships/{ann_id}", {})
+    await expect(composer).to_be_visible()
+    assert eye.faults == ann.faults == []

@@ -30,9 +30,18 @@ export const composer = texts("composer", {
     channel: "You don't have permission to send messages in {channel}.",
     viewing: "They can't send messages in {channel}.",
     deleted: "This account was deleted. You can still read the conversation.",
+    blocked: "You blocked this user, so neither of you can send messages here.",
+    privacy: "You turned off direct messages from the communities that you share, so you can only read this conversation.",
     stranger: "You don't share a community, so you can only read this conversation. To continue it, add them as a friend.",
     timedOut: "You're timed out until {time}. You can still read messages.",
     seeWhy: "See why",
+  },
+  reopen: {
+    unblock: "Unblock",
+    privacy: "Open privacy settings",
+    add: "Add friend",
+    accept: "Accept friend request",
+    requested: "Friend request sent",
   },
   slow: {
     on: "Slowmode: one message every {time}.",

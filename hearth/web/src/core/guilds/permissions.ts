@@ -183,3 +183,6 @@ export function resolve(
 export function names(bits: bigint): Permission[] {
   return (Object.keys(P) as Permission[]).filter((name) => bits & P[name]);
 }
+
+/** What remains in a read-only DM. A call in progress may continue. */
+export const LOCKED_DM = of("VIEW_CHANNEL", "READ_MESSAGE_HISTORY", "SPEAK", "STREAM", "USE_VAD");

@@ -4,7 +4,7 @@ import { createResource } from "../../ui/loading/resource.ts";
 import { listPins } from "../../actions/messages/lists.ts";
 import type { Channel } from "../../core/api/types.ts";
 import { messages as words } from "../../i18n/messages.ts";
-import { channels, may } from "../../store/guilds/channels.ts";
+import { channels, isPrivate, may } from "../../store/guilds/channels.ts";
 import { Button } from "../../ui/Button.tsx";
 import { loaded } from "../../ui/loaded.ts";
 import { attempt } from "../../ui/toast.tsx";
@@ -19,7 +19,8 @@ export default function Pins(props: { channel: Channel }): JSX.Element {
     ([id]) => listPins(id),
   );
   keepFresh(() => loaded(pins), refetch);
-  const can = () => may(channels[props.channel.id], "PIN_MESSAGES");
+  // Pins can also be removed from a read-only DM.
+  const can = () => isPrivate(props.channel) || may(channels[props.channel.id], "PIN_MESSAGES");
   return (
     <Panel title={words.pins.title}>
       <MessageList label={words.pins.title} found={pins} icon="pin" nothing={words.pins.none}>

@@ -5,6 +5,7 @@ import { hasThreads, isArchived } from "../../core/threads/threads.ts";
 import { type Channel, ChannelType, type Emoji, type Message, MessageFlag } from "../../core/api/types.ts";
 import { messages as words } from "../../i18n/messages.ts";
 import { channels, isReadOnly, may } from "../../store/guilds/channels.ts";
+import { dmLockOf } from "../../store/users/dmLocks.ts";
 import { dismissMessage } from "../../store/messages/ephemeral.ts";
 import { startSelection } from "../../store/messages/selection.ts";
 import { setEditing, setReplyingTo } from "../../store/messages/targets.ts";
@@ -78,7 +79,7 @@ export function actionsOf(message: Message, of: Channel): MessageActions {
   const add = (emoji: Emoji) => void attempt(() => actions.react(message, emoji, true));
   const found: MessageActions = {};
   // An archived thread takes new messages and deletions only. A read-only member can only delete.
-  const open = !isArchived(channel) && !isReadOnly(of.guild_id);
+  const open = !isArchived(channel) && !isReadOnly(of.guild_id) && !dmLockOf(channel);
   if (open && may(channel, "ADD_REACTIONS") && may(channel, "READ_MESSAGE_HISTORY")) {
     found.react = (beside) => openPicker(beside, of.guild_id, add, "reactions");
     found.quick = (emoji) => void attempt(() => actions.react(message, { ...emoji }, !hasReacted(message, emoji)));
@@ -102,7 +103,7 @@ export function actionsOf(message: Message, of: Channel): MessageActions {
   if (copiable && may(channel, "READ_MESSAGE_HISTORY")) found.forward = () => openDialog({ kind: "forward", messages: [message] });
   const unpublished = copiable && of.type === ChannelType.ANNOUNCEMENT && !message.message_snapshots && !(flags & (MessageFlag.PUBLISHED | MessageFlag.FOLLOWED));
   if (unpublished && may(channel, "SEND_MESSAGES") && (own || may(channel, "MANAGE_MESSAGES"))) found.publish = () => ask("askToPublish", message);
-  if (own && poll && !poll.results?.is_finalized && !isReadOnly(of.guild_id)) found.endPoll = () => ask("askToEndPoll", message);
+  if (own && poll && !poll.results?.is_finalized && !isReadOnly(of.guild_id) && !dmLockOf(channel)) found.endPoll = () => ask("askToEndPoll", message);
   if (may(channel, "READ_MESSAGE_HISTORY")) {
     found.unread = () => void attempt(() => actions.unread(message));
     found.later = () => void attempt(async () => {

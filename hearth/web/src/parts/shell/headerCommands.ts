@@ -17,7 +17,6 @@ import type { IconName } from "../../ui/Icon.tsx";
 import { narrow, tight } from "../../ui/media.ts";
 import { navigate } from "../../ui/router.ts";
 import { attempt } from "../../ui/toast.tsx";
-import { isReadOnlyDm } from "../messages/composer/readOnlyDm.ts";
 import { closeThread } from "../threads/navigation.ts";
 import { showProfile } from "../users/profile.ts";
 import { startVideoCall } from "../voice/showCall.ts";
@@ -67,7 +66,7 @@ export function headerCommands(channel: Channel | undefined): HeaderCommand[] {
   // A phone's arrow leads to where the user came from, which may not be the thread's channel.
   const parent = narrow() && isThread(channel) && channels[channel.parent_id ?? ""];
   if (parent) add(Rank.MENU_ONLY, "hash", signedName(parent), () => navigate(`/channels/${guildId}/${parent.id}`));
-  if (isPrivate(channel) && may(channel, "CONNECT") && own.channelId !== channelId && !isReadOnlyDm(channelId)) {
+  if (isPrivate(channel) && may(channel, "CONNECT") && own.channelId !== channelId) {
     const isRunning = Boolean(calls[channelId]);
     add(Rank.ALWAYS, "phone", isRunning ? text.joinCall : text.call, () => void attempt(() => call(channel, !isRunning)));
     add(Rank.RARE, "camera", isRunning ? text.joinVideo : text.video, () => startVideoCall(channel));

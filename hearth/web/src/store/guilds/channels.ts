@@ -4,7 +4,7 @@ import { batch } from "solid-js";
 import { createStore, produce, reconcile, unwrap } from "solid-js/store";
 import { CHANNEL_SETTINGS, type UnreadStateObject } from "../../core/api/schema.ts";
 import { pickSettings } from "../../core/api/settings.ts";
-import { GROUP, GROUP_OWNER, P, type Permission, PRIVATE, resolve, type World } from "../../core/guilds/permissions.ts";
+import { GROUP, GROUP_OWNER, LOCKED_DM, P, type Permission, PRIVATE, resolve, type World } from "../../core/guilds/permissions.ts";
 import { compare, createdMs, newer } from "../../core/api/snowflake.ts";
 import { isArchived, isForum, isThread, type ThreadMember } from "../../core/threads/threads.ts";
 import { type Channel, ChannelType, type Guild, type Id, type Message, MessageType, type User } from "../../core/api/types.ts";
@@ -18,7 +18,7 @@ import { guildList, guilds, memberOf, nameIn, roles } from "./guilds.ts";
 import { place } from "../shell/place.ts";
 import { myId } from "../users/session.ts";
 import { isFuture } from "../time/clock.ts";
-import { isDeleted, users } from "../users/users.ts";
+import { dmLockOf } from "../users/dmLocks.ts";
 import { unmet } from "../moderation/verification.ts";
 import { keptWhileViewing } from "../moderation/viewAs.ts";
 import { ageGate } from "../../i18n/ageGate.ts";
@@ -114,7 +114,7 @@ export function worldOf(guildId: Id): World | null {
 /** Return a person's permissions in a channel, or in the whole guild if `channel` is undefined. Unknown people have none. */
 export function permissionsIn(guildId: Id | undefined, channel: Channel | undefined, userId: Id, wallMs = serverNow()): bigint {
   if (channel && isPrivate(channel)) {
-    if (channel.type === ChannelType.DM) return isDeleted(users[channel.recipient_ids?.[0] ?? ""]) ? P.VIEW_CHANNEL | P.READ_MESSAGE_HISTORY : PRIVATE;
+    if (channel.type === ChannelType.DM) return dmLockOf(channel) ? LOCKED_DM : PRIVATE;
     return channel.owner_id === userId ? GROUP_OWNER : GROUP;
   }
   const world = guildId ? worldOf(guildId) : null;

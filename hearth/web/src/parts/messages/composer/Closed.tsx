@@ -9,19 +9,20 @@ import { threadLinks } from "../../../i18n/threadLinks.ts";
 import { memberOf } from "../../../store/guilds/guilds.ts";
 import { today } from "../../../store/time/clock.ts";
 import { myId } from "../../../store/users/session.ts";
-import { isDeleted, users } from "../../../store/users/users.ts";
+import { dmLockOf } from "../../../store/users/dmLocks.ts";
 import { unmet } from "../../../store/moderation/verification.ts";
 import { viewing } from "../../../store/moderation/viewAs.ts";
 import { Icon } from "../../../ui/Icon.tsx";
 import { follow } from "../../../ui/router.ts";
 import { KeptText } from "../KeptText.tsx";
 import styles from "./Composer.module.css";
+import { DmRemedy } from "./DmRemedy.tsx";
 
-export function Closed(props: { channel: Channel; label: string; text: string; isReadOnlyDm: boolean }): JSX.Element {
+export function Closed(props: { channel: Channel; label: string; text: string }): JSX.Element {
   const isTimedOut = () => Date.parse(memberOf(props.channel.guild_id, myId())?.communication_disabled_until ?? "") > serverNow();
   const why = () => {
-    if (isDeleted(users[props.channel.recipient_ids?.[0] ?? ""])) return composer.closed.deleted;
-    if (props.isReadOnlyDm) return composer.closed.stranger;
+    const lock = dmLockOf(props.channel);
+    if (lock) return composer.closed[lock];
     if (viewing()) return composer.closed.viewing({ channel: props.label });
     if (memberOf(props.channel.guild_id, myId())?.holds || unmet[props.channel.guild_id ?? ""]) return composer.closed.held;
     const until = memberOf(props.channel.guild_id, myId())?.communication_disabled_until;
@@ -38,7 +39,9 @@ export function Closed(props: { channel: Channel; label: string; text: string; i
         </div>
       </Show>
       <p class={styles.closed}>
-        <Icon name="lock" size={18} /> {why()}
+        <Icon name="lock" size={18} />
+        <span>{why()}</span>
+        <DmRemedy channel={props.channel} />
         <Show when={isTimedOut()}>
           <a href="/settings/cases" onClick={follow}>
             {composer.closed.seeWhy}

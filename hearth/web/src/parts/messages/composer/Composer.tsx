@@ -43,7 +43,7 @@ import { onShortcut } from "../pickers/shortcut.ts";
 import { isPanelActive, isReplacedByEdit, registerComposer } from "./active.ts";
 import { lastEditable } from "./builtins.ts";
 import { createCramped } from "./cramped.ts";
-import { createReadOnlyDm } from "./readOnlyDm.ts";
+import { watchReadOnlyDm } from "./readOnlyDm.ts";
 import { runAction } from "./runAction.ts";
 import { isLeaving } from "../undo.ts";
 import styles from "./Composer.module.css";
@@ -116,8 +116,8 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
     if (props.channel.type === ChannelType.GROUP_DM) return props.name;
     return isPrivate(props.channel) ? `@${props.name}` : signedName(props.channel);
   };
-  const isReadOnlyDm = createReadOnlyDm(props.channel);
-  const can = () => hasMessageAccess(channels[id]) && may(channels[id], "SEND_MESSAGES") && !isReadOnlyDm();
+  watchReadOnlyDm(props.channel);
+  const can = () => hasMessageAccess(channels[id]) && may(channels[id], "SEND_MESSAGES");
   const canAttach = () => can() && may(channels[id], "ATTACH_FILES");
   const canSpeak = () => canAttach() && may(channels[id], "SEND_VOICE_MESSAGES") && !ready();
   const ready = () => text().trim() !== "" || uploadsIn(id).length > 0;
@@ -271,7 +271,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
           />
         </Suspense>
       </Show>
-      <Show when={can()} fallback={<Closed channel={props.channel} label={label()} text={text()} isReadOnlyDm={isReadOnlyDm()} />}>
+      <Show when={can()} fallback={<Closed channel={props.channel} label={label()} text={text()} />}>
         <Show when={uploadsIn(id).length}>
           <UploadTray channelId={id} />
         </Show>
