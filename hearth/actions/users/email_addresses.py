@@ -125,15 +125,26 @@ async def prepare_removal_notice(
 async def prepare_take_back(
     scope: Scope, added_by: int | None, texts: Translations, template: AccountEmailTexts
 ) -> list[Entity]:
-    """Return an email with a link that takes the account back, and the link's row.
+    """Return an email with a link that takes the account back, and the link's row."""
+    link = await make_take_back_link(scope, added_by)
+    if link is None:
+        return []
+    former, path = link
+    emails = await _prepare_notice(scope, texts, template, path)
+    return [former, *emails] if emails else []
+
+
+async def make_take_back_link(
+    scope: Scope, added_by: int | None
+) -> tuple[FormerAddress, str] | None:
+    """Return the row and the path of a link for the user's confirmed address, if they have one.
 
     `added_by` is the session that has added the address.
     """
     runtime, code = scope.runtime, secrets.token_urlsafe(24)
     row = await runtime.metadata.get_email_address(scope.aggregate.id)
-    emails = await _prepare_notice(scope, texts, template, f"/#reset={code}")
-    if not emails or row is None or row.verified_at_ms is None:
-        return []
+    if row is None or row.verified_at_ms is None:
+        return None
     former = FormerAddress(
         id=runtime.make_id(),
         user_id=row.user_id,
@@ -143,7 +154,7 @@ async def prepare_take_back(
         verified_at_ms=row.verified_at_ms,
         session_id=added_by,
     )
-    return [former, *emails]
+    return former, f"/#reset={code}"
 
 
 async def _prepare_notice(

@@ -110,7 +110,21 @@ ENGLISH: Final = Translations(
         ),
         button="Check your account",
     ),
+    secured_take_back=AccountEmailTexts(
+        subject="Your account was secured",
+        text=(
+            "Your account {user} on {server} was secured. All other devices were logged out, and"
+            " whatever an intruder may have added was removed.",
+            "These no longer work: {facts}.",
+            "This address was removed because it was added recently. If you secured the account,"
+            " add it again in the settings. If this was not you, take your account back.",
+        ),
+        button="Take my account back",
+        after="The link works once, within seven days.",
+    ),
+    new_password_set="The account has a new password.",  # noqa: S106
     access=AccessTexts(
+        sessions="logins on other devices",
         password="the old password",  # noqa: S106
         username="a recently changed username",
         passkey="passkeys",

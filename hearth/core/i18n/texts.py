@@ -26,6 +26,7 @@ class AccountEmailTexts(Struct, frozen=True, gc=False, kw_only=True):
 class AccessTexts(Struct, frozen=True, gc=False, kw_only=True):
     """The kinds of access that a recovery can end, as parts of a list."""
 
+    sessions: str
     password: str
     username: str
     passkey: str
@@ -149,6 +150,8 @@ class Translations(Struct, frozen=True, gc=False, kw_only=True):
     factor_added: AccountEmailTexts
     password_changed: AccountEmailTexts
     secured: AccountEmailTexts
+    secured_take_back: AccountEmailTexts
+    new_password_set: str
     access: AccessTexts
     way_added: AccountEmailTexts
     operator_reset: AccountEmailTexts

@@ -61,10 +61,10 @@ async def confirm_address(app, box, token, address, password=PASSWORD):
     await call_with_token(app, None, "verify_email", {"token": code})
 
 
-async def take_back_code(app, box):
+async def take_back_code(app, box, subject="address was changed"):
     """Return the code in the next notice to a replaced address, or "" if it has none."""
     await app.run_job(send_due_emails)
-    return link_in(await box.next("address was changed")).partition("#reset=")[2]
+    return link_in(await box.next(subject)).partition("#reset=")[2]
 
 
 async def prove_with_passkey(app, token, device):

@@ -9,13 +9,19 @@ from msgspec.structs import replace
 from hearth.actions.users.auth.history import build_security_event
 from hearth.actions.users.auth.mfa import generate_backup_codes
 from hearth.actions.users.auth.revocation import Revocation
-from hearth.actions.users.auth.security_emails import DELIVERY_TIMEOUT_HOURS, security_email_steps
-from hearth.actions.users.email_addresses import EmailChange, confirmed_address, decrypt_address
+from hearth.actions.users.auth.security_emails import security_email_steps
+from hearth.actions.users.email_addresses import (
+    CHANGE_NOTICE_TIMEOUT_HOURS,
+    EmailChange,
+    confirmed_address,
+    decrypt_address,
+    make_take_back_link,
+)
 from hearth.actions.users.email_queue import prepare_account_email
 from hearth.actions.users.users import render_own_user, show_user_steps
 from hearth.core.notifications.email.models import EmailAddress
 from hearth.core.users import usernames
-from hearth.core.users.auth.access import Access
+from hearth.core.users.auth.access import Access, Trigger
 from hearth.core.users.auth.models import BackupCodeObject
 from hearth.core.users.events import UserUpdate
 from hearth.core.users.models import User
@@ -35,9 +41,16 @@ async def renew_backup_codes(plan: Revocation) -> list[BackupCodeObject] | Unset
 
 
 async def commit_recovery(
-    plan: Revocation, *, sets_password: bool, address: EmailAddress | None = None
+    plan: Revocation,
+    *,
+    sets_password: bool,
+    address: EmailAddress | None = None,
+    offers_take_back: bool = False,
 ) -> None:
-    """Commit the plan of a recovery, which may restore an `address`."""
+    """Commit the plan of a recovery, which may restore an `address`.
+
+    With `offers_take_back`, an address that it removes gets a link that undoes the recovery.
+    """
     scope = plan.scope
     runtime, user_id = scope.runtime, scope.aggregate.id
     await runtime.users.refresh([user_id])  # The whole row is written back.
@@ -48,7 +61,9 @@ async def commit_recovery(
         plan.record(await build_security_event(scope, "username_restored", rename.name))
     if address is not None:
         plan.store.append(address)
-    await _plan_report(plan, user, address, sets_password=sets_password)
+    await _plan_report(
+        plan, user, address, sets_password=sets_password, offers_take_back=offers_take_back
+    )
     await announce_account_change(plan, user=user, address=address)
     await plan.commit([user] if rename else [])
     runtime.email.wakeup.set()
@@ -67,30 +82,55 @@ async def announce_account_change(
 
 
 async def _plan_report(
-    plan: Revocation, user: User, address: EmailAddress | None, *, sets_password: bool
+    plan: Revocation,
+    user: User,
+    address: EmailAddress | None,
+    *,
+    sets_password: bool,
+    offers_take_back: bool,
 ) -> None:
-    """Record what has ended, and email it to the user's addresses from before and after."""
+    """Record what has ended, and send one email to the user's addresses from before and after."""
     scope = plan.scope
     runtime = scope.runtime
     kinds: list[str] = [*dict.fromkeys(item.type for item in plan.ended_items())]
-    if not kinds:
+    if kinds:
+        plan.record(await build_security_event(scope, "access_ended", " ".join(kinds)))
+    elif plan.trigger is not Trigger.SECURE:
         if sets_password:
             plan.steps += security_email_steps(scope, user.id, "password")
         return
-    plan.record(await build_security_event(scope, "access_ended", " ".join(kinds)))
     if not runtime.email.is_enabled:
         return
     texts = await texts_for(runtime, user.id, accept_language(scope))
     if plan.ends_password:
         kinds.insert(0, "password")
     # A removed address may be an intruder's, so the email names only the kinds.
-    facts = ", ".join(getattr(texts.access, kind) for kind in kinds)
-    url = f"{runtime.settings.origin}/settings/security/review"
+    facts = ", ".join(getattr(texts.access, kind) for kind in kinds) or texts.access.sessions
+    template, path = texts.secured, "/settings/security/review"
+    if offers_take_back and (take_back_path := await _plan_take_back(plan)):
+        template, path = texts.secured_take_back, take_back_path
+    if sets_password:
+        summary, *details = template.text
+        template = replace(template, text=(summary, texts.new_password_set, *details))
+    url = runtime.settings.origin + path
+    # The email must outlast an outage of the mail server, because it may have the only way back.
+    hours = CHANGE_NOTICE_TIMEOUT_HOURS
     recipients = {await confirmed_address(runtime, user.id), decrypt_address(runtime, address)}
     plan.store += [
-        prepare_account_email(
-            runtime, user, to, texts, texts.secured, url, hours=DELIVERY_TIMEOUT_HOURS, facts=facts
-        )
+        prepare_account_email(runtime, user, to, texts, template, url, hours=hours, facts=facts)
         for to in recipients
         if to is not None
     ]
+
+
+async def _plan_take_back(plan: Revocation) -> str | None:
+    """Let the address that a plan removes take the account back. Return the path of its link."""
+    removed = plan.find(Access.EMAIL)
+    if removed is None or plan.scope.runtime.settings.sso_only:
+        return None
+    link = await make_take_back_link(plan.scope, removed.added_by)
+    if link is None:
+        return None
+    former, path = link
+    plan.store.append(former)
+    return path

@@ -37,6 +37,7 @@ class Revocation(Struct):
     """One transaction that ends access. Callers add their own rows and events before `commit`."""
 
     scope: Scope
+    trigger: Trigger | None = None
     delete: list[Entity] = []
     store: list[Entity | Precondition] = []
     events: list[Event] = []
@@ -107,7 +108,7 @@ async def plan_revocation(
     """
     runtime, user_id = scope.runtime, scope.aggregate.id
     effects = {access: row[trigger] for access, row in EFFECTS.items()}
-    plan = Revocation(scope)
+    plan = Revocation(scope, trigger)
     effects |= dict.fromkeys(spared, Effect.STAYS)
     remaining = await _plan_sessions(plan, effects, sessions, is_proven=is_proven)
     ended_ids = {token.session for token in plan.sessions}
@@ -135,9 +136,9 @@ async def plan_revocation(
     for grant in await load_grants(runtime, user_id, kinds, with_hidden=True):
         if should_end(grant):
             plan.end(grant)
-    if applies(Access.PASSWORD) and await runtime.metadata.credential(user_id) is not None:
+    if applies(Access.PASSWORD) and (old := await runtime.metadata.credential(user_id)):
         plan.store.append(Credential(user_id=user_id, password_hash=""))
-        plan.ends_password = True
+        plan.ends_password = bool(old.password_hash)
     if trigger in RECOVERIES:  # A later login from the intruder's device must send an email.
         plan.delete += await runtime.metadata.list_known_devices(user_id)
     return plan

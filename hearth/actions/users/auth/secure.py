@@ -11,7 +11,6 @@ from hearth.actions.users.auth.recovery import commit_recovery, renew_backup_cod
 from hearth.actions.users.auth.recovery_keys import generate_recovery_key
 from hearth.actions.users.auth.revocation import plan_revocation
 from hearth.actions.users.auth.tokens import require_local_logins
-from hearth.actions.users.email_addresses import prepare_removal_notice
 from hearth.core.errors import invalid_form
 from hearth.core.ids import created_ms
 from hearth.core.operations import operation
@@ -59,11 +58,12 @@ async def secure_my_account(scope: HumanScope, body: SecureAccountForm) -> Secur
         result.recovery_key, key = generate_recovery_key(runtime, user_id)
         plan.store.append(key)
     address = plan.find(Access.EMAIL)
-    if address and address.is_known_to_be_owners(user_id, token.session, runtime.wall_ms()):
-        plan.store += await prepare_removal_notice(scope, address.added_by, take_back=True)
+    is_owners = address is not None and address.is_known_to_be_owners(
+        user_id, token.session, runtime.wall_ms()
+    )
     result.backup_codes = await renew_backup_codes(plan)
     plan.record(await build_security_event(scope, "secured"))
-    await commit_recovery(plan, sets_password=credential is not None)
+    await commit_recovery(plan, sets_password=credential is not None, offers_take_back=is_owners)
     return result
 
 
