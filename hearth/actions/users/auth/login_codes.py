@@ -163,7 +163,7 @@ async def approve_login_code(scope: HumanScope, body: LoginCodeApproval) -> None
     approved = replace(row, device=None, approved=True)
     steps = new_device_steps(runtime, caller_id, facts)
     async with follow_up(scope, *steps, background=True) as entries:
-        await save_session(runtime, token, "code", [approved, *entries])
+        await save_session(runtime, token, "code", [approved, *entries], approver=approver)
 
 
 @operation("DELETE", PATH, lock="call", extension=True)

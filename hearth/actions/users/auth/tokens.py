@@ -47,9 +47,17 @@ async def issue_token(
 
 # On a crash: only state in memory is lost.
 async def save_session(
-    runtime: Runtime, token: Token, method: LoginMethod, store_only: Sequence[Entity] = ()
+    runtime: Runtime,
+    token: Token,
+    method: LoginMethod,
+    store_only: Sequence[Entity] = (),
+    *,
+    approver: Token | None = None,
 ) -> None:
-    """Store a user's new session, record the login, and announce it on their other devices."""
+    """Store a user's new session, record the login, and announce it on their other devices.
+
+    The device that is the login's `approver` knows of it already.
+    """
     is_signup = method == "signup"
     event_id = runtime.make_id()
     token = replace(token, session_id=token.user_id if is_signup else event_id)
@@ -58,6 +66,7 @@ async def save_session(
         user_id=token.user_id,
         type="login",
         detail=method,
+        target_id=None if approver is None else approver.session,
         session_id=token.session_id,
         os=token.os,
         platform=token.platform,
@@ -65,7 +74,7 @@ async def save_session(
     )
     await runtime.save([token], store_only=[login, *store_only])
     if not is_signup:
-        runtime.notify_user(SecurityEventCreate(login, token.hash))
+        runtime.notify_user(SecurityEventCreate(login, (approver or token).hash))
 
 
 def session_id_hash(token_hash: bytes) -> str:

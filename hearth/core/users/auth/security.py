@@ -76,8 +76,9 @@ ItemId = Annotated[str, Meta(max_length=64)]
 class SecurityEvent(Struct, frozen=True, gc=False, kw_only=True):
     """A login, or a change to the ways into an account. Its ID holds its time.
 
-    `target_id` is the application or login method that it concerns. An `alert` is announced on
-    other devices. `skeleton` reserves the username in `detail`, which a recovery may restore.
+    `target_id` is the application or login method that it concerns, or the session that has
+    approved a login. An `alert` is announced on other devices. `skeleton` reserves the username in
+    `detail`, which a recovery may restore.
     """
 
     id: int
@@ -113,7 +114,8 @@ class SecurityEventObject(Struct, gc=False, kw_only=True):
 
     `detail` is a login's method, an operator's action, the item types that a recovery has ended
     (separated by spaces), or the name of what has changed. `current`
-    says that the caller's token, or a copy of it, made the change.
+    says that the caller's token, or a copy of it, made the change, and `approved` that it let
+    another device log in.
     """
 
     id: str
@@ -124,10 +126,12 @@ class SecurityEventObject(Struct, gc=False, kw_only=True):
     platform: str | None
     alert: bool
     current: bool
+    approved: bool | UnsetType = UNSET
 
 
 def security_event_object(row: SecurityEvent, session_id: int | None = None) -> SecurityEventObject:
     """Return an event as the session with this ID sees it."""
+    is_approver = row.type == "login" and session_id is not None and row.target_id == session_id
     return SecurityEventObject(
         id=str(row.id),
         type=row.type,
@@ -137,6 +141,7 @@ def security_event_object(row: SecurityEvent, session_id: int | None = None) -> 
         platform=row.platform,
         alert=row.alert,
         current=session_id is not None and row.session_id == session_id,
+        approved=is_approver or UNSET,
     )
 
 

@@ -19,6 +19,7 @@ from hearth.core.errors import (
 from hearth.core.operations import OPERATIONS, BearerGrant, Principal
 from hearth.core.users.auth.login_codes import LoginCodeCreate
 from hearth.core.users.auth.models import SUSPENDED, Account
+from hearth.core.users.events import SecurityEventCreate
 from hearth.runtime.dispatch import dispatch_operation
 from tests.support.actions.accounts import (
     PASSWORD,
@@ -296,3 +297,22 @@ async def test_guessing_is_limited_across_addresses_but_blocks_no_scan(app, monk
     await guess(RATE_LIMITED, 23, "d")
     await expect_error(app, RATE_LIMITED, None, CHECK, typed, address="e")
     await call_with_token(app, None, CLAIM, scanned, address="e")
+
+
+async def test_only_the_approving_device_knows_a_login_as_approved(app):
+    laptop = await register(app, "dan")
+    tablet = (await log_in(app, "dan"))["token"]
+    waiting = await claim(app, laptop)
+    app.commits.clear()
+    await call_with_token(app, laptop, APPROVE, {"number": waiting["number"]})
+
+    async def newest(token):
+        app.principals[0] = await app.entry.tokens.authenticate(token)
+        return (await app.call("get_security_history", 0, query={}))["events"][0]
+
+    assert (await newest(laptop)).items() >= {"approved": True, "current": False}.items()
+    assert (await newest(tablet))["alert"]
+    assert "approved" not in await newest(tablet)
+    events = [event for commit in app.commits for event in commit.events]
+    (alert,) = [event for event in events if type(event) is SecurityEventCreate]
+    assert alert.login == (await app.entry.tokens.authenticate(laptop)).token  # It gets no push.

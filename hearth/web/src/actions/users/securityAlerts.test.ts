@@ -71,6 +71,8 @@ test("a new device announces neither its own login nor earlier alerts, and asks 
 
 test.each([
   ["PATCH", "/users/@me", "email_changed"],
+  ["PATCH", "/users/@me", "username_changed"],
+  ["PATCH", "/applications/1", "app_url_added"],
   ["POST", "/users/@me/mfa/webauthn/credentials", "passkey_added"],
   ["POST", "/users/@me/sso/identities", "identity_added"],
   ["POST", "/users/@me/recovery-key", "recovery_key_created"],
@@ -94,6 +96,16 @@ test("a change here explains neither another kind nor another session's", async 
   happen("passkey_added", { current: true });
   happen("recovery_key_created");
   expect(await announced()).toEqual(["recovery_key_created", "passkey_added"]);
+});
+
+test("an approval here explains that login, but neither another one nor an approval by a copy of the token", async () => {
+  await request("POST", "/auth/login-code/approve");
+  happen("login", { approved: true });
+  expect(await announced()).toEqual([]);
+  happen("login", { detail: "code" });
+  vi.advanceTimersByTime(10 * MINUTE_MS);
+  happen("login", { approved: true });
+  expect(await announced()).toEqual(["login", "login"]);
 });
 
 test("pages of harmless events don't hide an alert", async () => {

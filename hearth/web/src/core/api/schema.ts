@@ -66,7 +66,7 @@ export type AuditLogObject = { audit_log_entries: Array<AuditEntryObject>; users
 
 export type AuthClientInfo = { os: string | null; platform: string | null; location: null };
 
-export type AuthSessionObject = { id_hash: string; approx_last_used_time: string; client_info: AuthClientInfo };
+export type AuthSessionObject = { id_hash: string; approx_last_used_time: string; client_info: AuthClientInfo; logged_in_at: string };
 
 export type AuthSessionsLogout = { session_id_hashes: Array<string>; password?: string | null };
 
@@ -894,7 +894,7 @@ export type RequestLogEntry = { source: "rest" | "gateway" | "interaction"; subj
 
 export type ResetLinkForm = { token: string };
 
-export type ResetLinkStatusObject = { username: string | null; restores_email?: boolean };
+export type ResetLinkStatusObject = { username: string | null; restores_email?: boolean; user_id?: string };
 
 export type ResetObject = { token?: string; user_id?: string; mfa?: boolean; totp?: boolean; backup?: boolean; sms?: boolean; webauthn?: null; ticket?: string; ended?: Array<ReviewItem>; backup_codes?: Array<BackupCodeObject> };
 
@@ -976,7 +976,7 @@ export type SecureAccountForm = { password: string; new_password?: string | null
 
 export type SecuredAccountObject = { token: string; proof: string; recovery_key?: string; backup_codes?: Array<BackupCodeObject>; ended: Array<ReviewItem> };
 
-export type SecurityEventObject = { id: string; type: string; created_at: string; detail: string | null; os: string | null; platform: string | null; alert: boolean; current: boolean };
+export type SecurityEventObject = { id: string; type: string; created_at: string; detail: string | null; os: string | null; platform: string | null; alert: boolean; current: boolean; approved?: boolean };
 
 export type SecurityHistoryObject = { events: Array<SecurityEventObject>; session_started_at: string };
 

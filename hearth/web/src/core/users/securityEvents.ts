@@ -12,7 +12,8 @@ const MAX_DISTANCE_MS = 2 * 60_000;
 
 /** The requests that cause alerts. */
 const CAUSES: [request: RegExp, types: string[]][] = [
-  [/^PATCH \/users\/@me$/, ["email_changed", "email_removed"]],
+  [/^PATCH \/users\/@me$/, ["email_changed", "email_removed", "username_changed"]],
+  [/^POST \/auth\/login-code\/approve$/, ["login"]],
   [/^POST .*\/mfa\/totp\/disable$/, ["second_factor_disabled"]],
   [/^POST .*\/mfa\/codes-verification$/, ["backup_codes_created"]],
   [/^POST .*\/webauthn\/credentials$/, ["passkey_added"]],
@@ -22,7 +23,7 @@ const CAUSES: [request: RegExp, types: string[]][] = [
   [/^POST \/oauth2\/authorize\b/, ["app_authorized", "bot_added"]],
   [/^POST \/applications\/\d+\/bot\/reset$/, ["bot_token_reset"]],
   [/^POST \/applications\/\d+\/reset$/, ["app_secret_reset"]],
-  [/^PATCH \/applications\/\d+$/, ["app_changed"]],
+  [/^PATCH \/applications\/\d+$/, ["app_changed", "app_url_added"]],
   [/^PATCH \/guilds\/\d+$/, ["guild_transferred"]],
   [/^POST \/guilds\/\d+\/delete$/, ["guild_deleted"]],
   [/^POST \/console\/calls\/create_reset_link$/, ["operator_action"]],
@@ -35,9 +36,9 @@ export function eventTypesOf(method: string, path: string): string[] | undefined
 
 /** Return whether this browser caused an event. `current` alone is no proof, because it also covers a stolen copy of the token. */
 export function isOwnEvent(event: SecurityEventObject, changes: OwnChange[]): boolean {
-  if (!event.current) return false;
+  if (!event.current && !event.approved) return false;
   // A session has only one login, which came before any copy.
-  if (event.type === "login") return true;
+  if (event.type === "login" && event.current) return true;
   const at = Date.parse(event.created_at);
   return changes.some((change) => change.types.includes(event.type) && Math.abs(at - change.at) < MAX_DISTANCE_MS);
 }
