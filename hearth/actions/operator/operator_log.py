@@ -17,7 +17,7 @@ from hearth.core.operations import operation
 from hearth.core.operator.models import UNKNOWN_UID, OperatorLogEntry
 from hearth.core.serialization import Snowflake, timestamp
 from hearth.core.users.models import user_object
-from hearth.core.users.usernames import normalize_username
+from hearth.core.users.usernames import parse_username
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import OperatorScope, Scope
 
@@ -179,9 +179,8 @@ async def resolve_user_id(runtime: Runtime, text: str) -> int | None:
         return None
     if text.isdecimal() and int(text) <= MAX_ID and await runtime.metadata.users([int(text)]):
         return int(text)
+    name = parse_username(text)
     user = await (
-        user_by_email(runtime, text)
-        if "@" in text
-        else runtime.metadata.user_by_name(normalize_username(text))
+        user_by_email(runtime, text) if "@" in name else runtime.metadata.user_by_name(name)
     )
     return None if user is None else user.id

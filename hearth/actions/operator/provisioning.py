@@ -176,12 +176,11 @@ async def find_user(runtime: Runtime, text: str) -> User:
 
     IDs take precedence, because anyone can choose another account's ID as their username.
     """
-    matches = await runtime.metadata.users([int(text)]) if _is_id(text) else []
-    user = (
-        matches[0]
-        if matches
-        else await runtime.metadata.user_by_name(usernames.normalize_username(text))
-    )
+    metadata, text = runtime.metadata, text.strip()
+    matches = await metadata.users([int(text)]) if _is_id(text) else []
+    user = matches[0] if matches else await metadata.user_by_name(usernames.parse_username(text))
+    if user is None and text.startswith("@"):  # It can be a part of a bot's name.
+        user = await metadata.user_by_name(usernames.normalize_username(text))
     if user is None or user.imported_in is not None:
         raise ApiError(UNKNOWN_USER)
     return user

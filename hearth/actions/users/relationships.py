@@ -41,6 +41,7 @@ from hearth.core.users.relationships import (
     RelationshipType,
     relationship_object,
 )
+from hearth.core.users.usernames import parse_username
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.moderation.dm_gate import hide_presence, is_unsanctioned_in
 from hearth.runtime.outbox import Step
@@ -69,7 +70,7 @@ async def load_relationships(runtime: Runtime, user_id: int) -> list[Relationshi
 )
 async def send_friend_request(scope: HumanScope, body: FriendRequest) -> None:
     """Send a friend request to the user with this name."""
-    user = await scope.runtime.metadata.user_by_name(body.username.strip().lower())
+    user = await scope.runtime.metadata.user_by_name(parse_username(body.username))
     if user is None:
         raise ApiError(NOBODY_NAMED)
     await dispatch(

@@ -245,7 +245,7 @@ async def show_user_steps(runtime: Runtime, before: User) -> list[Step]:
 
 async def _apply_username(scope: UserScope, user: User, requested: str, *, bot: bool) -> User:
     """Return the user with another name; raise an error if the name is not available."""
-    name = usernames.normalize_username(requested)
+    name = usernames.normalize_username(requested) if bot else usernames.parse_username(requested)
     display_name = usernames.bot_display_name(requested) if bot else user.global_name
     # Some libraries resend the current username with every update. Keep its capitalization.
     if name == user.username and display_name in (None, user.global_name):

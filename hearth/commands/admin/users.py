@@ -51,7 +51,7 @@ def create_user(operator: AdminClient, name: str, password_stdin: bool, link: bo
 
 def _validate_username(name: str) -> str:
     """Return a username in lowercase, as the web client sends it. Exit if it is invalid."""
-    normal = usernames.normalize_username(name)
+    normal = usernames.parse_username(name)
     problem = usernames.username_problem(normal, by_operator=True)
     if problem is None:
         return normal

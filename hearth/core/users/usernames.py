@@ -47,6 +47,11 @@ def normalize_username(text: str) -> str:
     return unicodedata.normalize("NFKC", unicodedata.normalize("NFKC", text).casefold()).strip()
 
 
+def parse_username(text: str) -> str:
+    """Return the username that somebody has typed, in any case and with or without an "@"."""
+    return normalize_username(text).removeprefix("@").lstrip()
+
+
 def bot_display_name(text: str) -> str | None:
     """Return a bot's name with its capitals, as its display name. Without any, return None."""
     written = unicodedata.normalize("NFKC", text).strip()

@@ -54,7 +54,7 @@ MAX_INDEX_LAG_S = 2.0
 async def list_imported_authors(scope: GuildScope, query: AuthorsQuery) -> AuthorsObject:
     """Return the authors of an imported guild by ID, with their claims and the open requests."""
     runtime, metadata, origin = scope.runtime, scope.runtime.metadata, await require_origin(scope)
-    guild_id, text = origin.guild_id, usernames.normalize_username(query.query).removeprefix("@")
+    guild_id, text = origin.guild_id, usernames.parse_username(query.query)
     page = await metadata.list_authors(guild_id, query.after, query.limit, text, query.claimed)
     requests = (
         [] if query.after else await metadata.list_claim_requests(guild_id, MAX_LISTED_REQUESTS)

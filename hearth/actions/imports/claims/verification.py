@@ -125,7 +125,7 @@ async def find_author_by_username(
     runtime: Runtime, guild_id: int, username: str
 ) -> ImportedAuthor | None:
     """Return the author with this former username, if there is exactly one."""
-    name = usernames.normalize_username(username).removeprefix("@")
+    name = usernames.parse_username(username)
     authors = await runtime.metadata.find_authors_by_username(guild_id, name) if name else []
     return authors[0] if len(authors) == 1 else None
 

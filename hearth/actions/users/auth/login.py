@@ -50,7 +50,7 @@ from hearth.core.users.auth.models import (
 )
 from hearth.core.users.auth.security import LoginMethod
 from hearth.core.users.models import Credential, LoginForm, LoginObject, LoginSettings, Token, User
-from hearth.core.users.usernames import normalize_username
+from hearth.core.users.usernames import parse_username
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.follow_ups import follow_up
 from hearth.runtime.languages import load_locale
@@ -72,7 +72,7 @@ class FirstFactor(NamedTuple):
 
 
 async def _find_user(runtime: Runtime, login: str) -> User | None:
-    name = normalize_username(login)
+    name = parse_username(login)
     user = await runtime.metadata.user_by_name(name)
     return await user_by_email(runtime, login) if user is None and "@" in name else user
 
@@ -94,7 +94,7 @@ async def login(scope: PublicScope, body: LoginForm) -> LoginObject:
 
     # Unknown names are throttled and hashed too, so that responses do not reveal accounts.
     if user is None:
-        attempt = await begin_attempt(scope, normalize_username(body.login), None)
+        attempt = await begin_attempt(scope, parse_username(body.login), None)
         credential = None
     else:
         attempt = await begin_attempt(scope, user.username, user.id)

@@ -188,7 +188,7 @@ async def new_user(
     runtime: Runtime, username: str, global_name: object, other: FormProblem | None = None
 ) -> User:
     """Build an unsaved user. Username errors are reported together with the `other` problem."""
-    name = usernames.normalize_username(username[:MAX_NAME_INPUT_LENGTH])
+    name = usernames.parse_username(username[:MAX_NAME_INPUT_LENGTH])
     problem = usernames.username_problem(name) or await _username_conflict(runtime, name)
     problems = [item for item in (problem, other) if item is not None]
     if problems:

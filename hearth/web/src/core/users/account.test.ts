@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { problems } from "./account.ts";
 
-test.each(["ann", "a.b_c", " Ann ", "x2", "a".repeat(32)])("%s is a valid username", (name) => {
+test.each(["ann", "a.b_c", " Ann ", " @Ann", "x2", "a".repeat(32)])("%s is a valid username", (name) => {
   expect(problems(name, "correct horse")).toEqual({});
 });
 

@@ -6,9 +6,9 @@ import { fieldWords } from "../api/refusals.ts";
 const USERNAME = { least: 2, most: 32 };
 const PASSWORD = { least: 8, most: 128 };
 
-/** Return a username as the server stores it. */
+/** Return a typed username as the server stores it. It may have capitals, an "@" and surrounding spaces. */
 export function normalUsername(text: string): string {
-  return text.normalize("NFKC").toLowerCase().trim();
+  return text.normalize("NFKC").toLowerCase().trim().replace(/^@\s*/, "");
 }
 
 /** Return a username for a name such as "Ann Lee", or null if the text needs none or yields none. */

@@ -24,7 +24,7 @@ export function Checked(props: { check: Check; live: boolean; steer: Steer; onDi
   const [follow, setFollow] = createSignal(false);
   const { busy, error, send } = sending(async () => {
     if (props.check.closed_channels.length && !access()) throw new Error(text.chooseFirst);
-    await props.steer("start", { owner: owner().trim().replace(/^@/, ""), follow: follow(), open_channels: access() === "open" });
+    await props.steer("start", { owner: owner().trim(), follow: follow(), open_channels: access() === "open" });
   });
   const disk = () => {
     const { needed_bytes: needed, free_bytes: free } = props.check;

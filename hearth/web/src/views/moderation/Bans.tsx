@@ -4,6 +4,7 @@ import { createResource } from "../../ui/loading/resource.ts";
 import { listBans, unban } from "../../actions/guilds/guilds.ts";
 import type { Id } from "../../core/api/types.ts";
 import { fold } from "../../core/text/words.ts";
+import { normalUsername } from "../../core/users/account.ts";
 import { community as text } from "../../i18n/community.ts";
 import { withNames } from "../../parts/moderation/reports/quoted.ts";
 import { PersonName } from "../../parts/moderation/members/PersonName.tsx";
@@ -22,7 +23,7 @@ export default function Bans(props: { guildId: Id }): JSX.Element {
   createEffect(on(dialog, (open) => open || void refetch(), { defer: true }));
   const [query, setQuery] = createEntrySignal("bans.query", "");
   const found = () => {
-    const wanted = fold(query().trim());
+    const wanted = fold(normalUsername(query()));
     return (list.latest ?? []).filter((one) =>
       [one.user.username, one.user.global_name ?? "", one.user.id, one.reason ?? ""].some((text) => fold(text).includes(wanted)),
     );

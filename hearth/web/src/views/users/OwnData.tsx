@@ -3,6 +3,7 @@ import { createEffect, createSignal, type JSX, onCleanup, Show } from "solid-js"
 import { deleteAccount, disableAccount, type Export, exportedFile, FAILED, lastExport, requestExport } from "../../actions/users/ownData.ts";
 import { addCodeWords } from "../../core/api/refusals.ts";
 import { longDate } from "../../core/time/time.ts";
+import { normalUsername } from "../../core/users/account.ts";
 import { dialogs } from "../../i18n/dialogs.ts";
 import { ownData } from "../../i18n/ownData.ts";
 import { settings } from "../../i18n/settings.ts";
@@ -115,7 +116,7 @@ export function Deletion(): JSX.Element {
         </Button>
       </div>
       <Show when={open()}>
-        <ProofDialog bad title={text.question} intro={text.warning} action={text.action} waiting={typed().trim() !== me().username} run={(password) => deleteAccount(password).then(() => say(text.done))} onClose={close}>
+        <ProofDialog bad title={text.question} intro={text.warning} action={text.action} waiting={normalUsername(typed()) !== me().username} run={(password) => deleteAccount(password).then(() => say(text.done))} onClose={close}>
           <TextField label={dialogs.confirm.type({ name: me().username })} autocomplete="off" autocapitalize="none" value={typed()} onInput={(event) => typed.set(event.currentTarget.value)} />
         </ProofDialog>
       </Show>

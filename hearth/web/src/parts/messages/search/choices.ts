@@ -10,6 +10,7 @@ import { fieldText, periodText } from "../../../core/time/fields.ts";
 import { parsePeriod } from "../../../core/time/parse.ts";
 import { relative } from "../../../core/time/time.ts";
 import { type Channel, ChannelType, type Id } from "../../../core/api/types.ts";
+import { normalUsername } from "../../../core/users/account.ts";
 import { search } from "../../../i18n/search.ts";
 import {
   channelName,
@@ -84,7 +85,7 @@ function periodOf(typed: string): string | null {
 }
 
 /** Return whether a text is the unique name of an account. Namesakes must not push it off the list. */
-const isAccountName = (id: Id, typed: string) => !users[id]?.imported && users[id]?.username === typed.replace(/^@/, "");
+const isAccountName = (id: Id, typed: string) => !users[id]?.imported && users[id]?.username === normalUsername(typed);
 
 /** Tell a user from others of the same name. Only an account's username is unique: not a webhook's or an imported author's. */
 function identify(id: Id, among: Id[]): string {

@@ -4,6 +4,7 @@ import { createStore } from "solid-js/store";
 import { consoleCall } from "../../../actions/console/console.ts";
 import { P } from "../../../core/guilds/permissions.ts";
 import type { Id, Role } from "../../../core/api/types.ts";
+import { normalUsername } from "../../../core/users/account.ts";
 import { consoleFrame } from "../../../i18n/console.ts";
 import { consoleCommunities as text } from "../../../i18n/consoleCommunities.ts";
 import { consolePeople } from "../../../i18n/consolePeople.ts";
@@ -86,7 +87,7 @@ function NewMember(props: { guild: Id; onDone: () => void; onClose: () => void }
   const [user, setUser] = createSignal("");
   const [permissions, setPermissions] = createSignal("");
   const bots = createLoad(calm(user, SUGGEST_MS), async (query) => (query ? (await consoleCall<{ accounts: Named[] }>("find_accounts", { query, bots: true, limit: 2 })).accounts : []));
-  const isBot = () => bots.value()?.some((one) => [one.id, one.username.toLowerCase()].includes(user().toLowerCase()));
+  const isBot = () => bots.value()?.some((one) => [one.id, one.username.toLowerCase()].includes(normalUsername(user())));
   const run = () => consoleCall("add_member", { guild: props.guild, user: user(), permissions: isBot() ? Number(permissions()) : 0 }).then(props.onDone);
   return (
     <FormDialog title={words.add} intro={words.addIntro} action={words.addAction} waiting={!user()} run={run} onClose={props.onClose}>
