@@ -147,11 +147,15 @@ async def test_a_passkey_signs_up_and_a_code_brings_the_login_to_a_phone(
     await phone.goto(url)
     await expect(phone).to_have_url(re.compile("/channels/"))
     assert faults_of(dan) == []
+    await expect(page.get_by_role("region", name="Security alert")).to_have_count(0)
 
     await navigate(page, "/settings/security")
     await expect(page.get_by_role("button", name="Replace recovery key")).to_be_visible()
     await press(page, "Log out")
     await page.get_by_role("link", name="Use a recovery key").click()
+    await page.get_by_label("Recovery key").fill("abcde-fgh23")
+    await press(page, "Continue")
+    await expect(page.get_by_text("This looks like a two-factor code.")).to_be_visible()
     await page.get_by_label("Recovery key").fill(key)
     await press(page, "Continue")
     await page.get_by_label("New password", exact=True).fill(PASSWORD)
@@ -282,7 +286,8 @@ async def test_a_server_with_only_single_sign_on(browser: Browser, tmp_path: Pat
         await press(page, "Confirm with Club")
         await expect(page).to_have_url(re.compile("prompt=login"))
         await log_in_at_the_club(page, "dan")
-        await page.locator("form [type=submit]").click()
+        await expect(page.get_by_role("dialog", name="Log out Unknown device?")).to_be_visible()
+        await press(page, "Log out")
         await expect(page.get_by_text("Unknown device")).to_have_count(0)
         await page.reload()
 
@@ -308,6 +313,7 @@ async def test_a_server_with_only_single_sign_on(browser: Browser, tmp_path: Pat
 
         server.create_user("fay")
         await page.goto(server.admin_call("create_reset_link", {"user": "fay"})["link"])
+        await page.get_by_role("button", name="Log out and continue").click()
         await page.get_by_label("New password", exact=True).fill(PASSWORD)
         await expect(page.get_by_text("The password only confirms changes")).to_be_visible()
         await press(page, "Save password")

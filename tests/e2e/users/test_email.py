@@ -11,7 +11,7 @@ from playwright.async_api import Browser, Page, expect
 
 from hearth.core.users.auth.totp import PERIOD_S, code_at
 from tests.support.e2e.accessibility import Inspector
-from tests.support.e2e.browser import WebUser
+from tests.support.e2e.browser import WebUser, wait_for_history, wait_for_paint
 from tests.support.harness import PASSWORD, Client, Server
 from tests.support.services.smtp import Mailbox, link_in, mailbox
 
@@ -42,6 +42,8 @@ async def _look(inspector: Inspector, page: Page, where: str) -> None:
     for width, scheme in (*wide, (390, "dark")):
         await page.set_viewport_size({"width": width, "height": 800})
         await page.emulate_media(color_scheme="dark" if scheme == "dark" else "light")
+        await wait_for_paint(page)
+        await wait_for_history(page)
         await inspector.look(page, f"{where} {width}")
         if IMAGES:
             await page.screenshot(path=f"{IMAGES}/{where}-{width}-{scheme}.png")
@@ -100,19 +102,25 @@ async def test_a_forgotten_password_is_reset_by_mail(
     await other.get_by_role("button", name="Done").click()  # The review lists the address.
     await visitor.connected()
     # All other devices are logged out.
-    await expect(page.get_by_label("Username", exact=True)).to_be_visible()
+    await expect(page.get_by_role("heading", name="Welcome back")).to_be_visible()
     await ann.log_in("ann", "another horse")
     await ann.connected()
 
-    # A link in an email does not replace the second factor.
+    # A new second factor logs this browser out, so requests that it has under way get a 401.
+    before = len(visitor.faults)
     backup = await _second_factor(clients("ann"), "another horse")
+    await expect(other.get_by_role("heading", name="Welcome back")).to_be_visible()
+
+    # A link in an email does not replace the second factor.
     await other.goto(f"{server.url}/forgot")
+    visitor.faults[before:] = [text for text in visitor.faults[before:] if "of 401" not in text]
     await other.get_by_label("Username or email address").fill("ann")
     await other.get_by_role("button", name="Send link").click()
     await other.goto(link_in(await box.next("Set a new password")))
     await other.get_by_label("New password").fill("third horse")
     await other.get_by_role("button", name="Save password").click()
     await expect(other.get_by_label("Code")).to_be_focused()
+    await expect(other.get_by_label("Code")).not_to_have_attribute("inputmode", "numeric")
     await _look(inspector, other, "code")
     await other.keyboard.type(backup)
     await other.keyboard.press("Enter")

@@ -4,8 +4,9 @@ from collections.abc import Callable
 
 from playwright.async_api import Browser, Request, expect
 
-from tests.support.e2e.browser import create_invite, navigate, visitor
-from tests.support.harness import Client, Server
+from tests.support.e2e.accessibility import Inspector
+from tests.support.e2e.browser import WebUser, create_invite, navigate, visitor
+from tests.support.harness import Client, Server, poll_until
 
 Clients = Callable[[str], Client]
 
@@ -70,3 +71,36 @@ async def test_an_invite_is_accepted_only_with_its_button(
     await expect(page.get_by_role("heading", name="general", exact=True)).to_be_visible()
     assert len(accepted) == 1
     assert olga.faults == []
+
+
+async def test_a_link_replaces_another_account_only_after_its_logout(
+    server: Server, browser: Browser, clients: Clients
+) -> None:
+    eye = Inspector()
+    page = (await WebUser.open(browser, server, "ann", viewport={"width": 320, "height": 640})).page
+    ann = clients("ann")
+    ann.token = await page.evaluate("JSON.parse(localStorage['hearth.token'])")
+    notice = page.get_by_role("heading", name="You're logged in as ann")
+
+    async def open_link(operation: str, **body: str) -> None:
+        link = server.admin_call(operation, body)["link"]
+        await navigate(page, "/#" + link.partition("#")[2])
+
+    await open_link("create_claim_link")
+    await expect(notice).to_be_visible()
+    await open_link("create_reset_link", user="ann")
+    await expect(page.get_by_role("heading", name="Choose a new password for ann")).to_be_visible()
+    await open_link("create_reset_link", user="bob")
+    await expect(page.get_by_text("This sets a new password for bob")).to_be_visible()
+    await eye.look(page, "logged in")
+    assert (await ann.get("/users/@me")).status == 200
+
+    await page.get_by_role("button", name="Log out and continue").click()
+    await expect(page.get_by_role("heading", name="Choose a new password for bob")).to_be_visible()
+    await eye.look(page, "reset")
+
+    async def is_logged_out() -> bool:
+        return (await ann.get("/users/@me")).status == 401
+
+    await poll_until(is_logged_out)
+    assert eye.faults == []

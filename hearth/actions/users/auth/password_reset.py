@@ -21,7 +21,7 @@ from hearth.actions.users.auth.one_time_links import (
 from hearth.actions.users.auth.passwords import hash_password
 from hearth.actions.users.auth.recovery import commit_recovery, renew_backup_codes
 from hearth.actions.users.auth.recovery_keys import KEY_TTL_MS, hash_recovery_key
-from hearth.actions.users.auth.registration import MAX_NAME_INPUT_LENGTH, throttle_by_ip
+from hearth.actions.users.auth.registration import throttle_by_ip
 from hearth.actions.users.auth.revocation import Revocation, plan_revocation
 from hearth.actions.users.auth.tokens import (
     issue_token,
@@ -102,11 +102,11 @@ async def _send_reset_emails(runtime: Runtime, login: str, language: str) -> Non
     `language` is the Accept-Language header of the request.
     """
     metadata = runtime.metadata
-    if "@" in login:
+    name = usernames.parse_username(login)
+    if "@" in name:
         rows = await metadata.find_email_addresses(hash_email_address(runtime, login))
         users = await metadata.users([row.user_id for row in rows[:MAX_RESETS_PER_EMAIL]])
     else:
-        name = usernames.normalize_username(login[:MAX_NAME_INPUT_LENGTH])
         # An intruder may have renamed the account.
         user = await metadata.user_by_name(name) or await find_former_owner(runtime, name)
         users = [] if user is None else [user]
@@ -163,6 +163,7 @@ async def check_reset_link(scope: PublicScope, body: ResetLinkForm) -> ResetLink
             username = rename.name
     return ResetLinkStatusObject(
         username=username,
+        user_id=str(user_id),
         restores_email=link.kind == _TAKE_BACK_KIND or msgspec.UNSET,
     )
 

@@ -8,6 +8,7 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 
 from hearth.core.guilds.display_names import name_limits
 from hearth.core.guilds.members import MemberObject
+from hearth.core.ids import created_ms
 from hearth.core.notifications.email.models import EmailInput
 from hearth.core.operator.identity import ServerIdentity
 from hearth.core.serialization import Form, Snowflake, timestamp
@@ -215,6 +216,7 @@ class ResetLinkStatusObject(Struct, gc=False):
 
     username: str | None
     restores_email: bool | UnsetType = UNSET
+    user_id: str | UnsetType = UNSET
 
 
 class ResetPasswordForm(Struct, kw_only=True):
@@ -274,6 +276,7 @@ class AuthSessionObject(Struct, gc=False, kw_only=True):
     id_hash: str
     approx_last_used_time: str
     client_info: AuthClientInfo
+    logged_in_at: str
 
 
 class AuthSessionsObject(Struct, gc=False, kw_only=True):
@@ -309,6 +312,7 @@ def auth_session_object(token: Token, id_hash: str, used_at_ms: int) -> AuthSess
         id_hash=id_hash,
         approx_last_used_time=timestamp(used_at_ms),
         client_info=AuthClientInfo(os=token.os, platform=token.platform),
+        logged_in_at=timestamp(created_ms(token.session)),
     )
 
 

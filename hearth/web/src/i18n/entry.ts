@@ -52,11 +52,21 @@ export const entry = texts("entry", {
   },
   reset: {
     title: "Choose a new password",
+    titleFor: "Choose a new password for {name}",
     intro: "You'll be logged in here, and logged out on all other devices. To keep intruders out, this also undoes a new username, passkey or bot token, and similar changes of the last 30 days. You'll get a list.",
     ssoOnly: "This link logs you in once, and logs out your other devices. The password only confirms changes, because this server requires single sign-on.",
     restoresEmail: "This undoes the change to your account, removes its passkeys, and ends all other access. You'll be logged in here.",
     action: "Save password",
     spent: "It was used, has expired or was replaced. If you've already saved a new password, log in with it. Otherwise, ask for a new link.",
+  },
+  loggedIn: {
+    title: "You're logged in as {name}",
+    unnamed: "You're already logged in",
+    reset: "This sets a new password for {name}, and logs you in to that account. Log out here first.",
+    claim: "This link creates a new account. Log out here first.",
+    code: "To log in with the code, log out here first.",
+    logOut: "Log out and continue",
+    stay: "Stay logged in",
   },
   second: {
     title: "Two-factor authentication",

@@ -9,8 +9,6 @@ export const loginCode = texts("loginCode", {
     askIntro: "Continue only if this is your account. Its owner can read everything that you do in it.",
     waiting: "Enter this number on your other device",
     waitingIntro: "You'll then be logged in here as {name}.",
-    loggedIn: "You're already logged in",
-    loggedInIntro: "This device stays logged in to your account. To use the code, log out first.",
   },
   dialog: {
     intro: "Log in on your phone or another computer without typing a password there.",

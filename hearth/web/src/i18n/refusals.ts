@@ -62,6 +62,11 @@ export const refusals = texts("refusals", {
     990401: "Your earlier attempt already went through. Try again only if you want to repeat it.",
     990402: "An earlier attempt may have gone through. Check before you try again.",
   },
+  wrongCode: {
+    backup: "This recovery code is wrong, or was already used or replaced. Try another one.",
+    key: "This looks like a recovery key. Enter a code from your authenticator app, or a two-factor recovery code.",
+    unknown: "Enter the 6 digits from your authenticator app, or the 10 characters of a recovery code.",
+  },
   reason: {
     "timed out": "You can't do this until your timeout ends.",
     "rules pending": "Accept this community's rules first.",

@@ -103,7 +103,10 @@ export const settings = texts("settings", {
     used: "Last used {when}",
     logOut: "Log out",
     logOutAll: "Log out all other devices",
-    logOutSome: { one: "Log out {count} device", other: "Log out {count} devices" },
+    since: "Logged in: {when}",
+    question: "Log out {device}?",
+    questionAll: { one: "Log out {count} device?", other: "Log out {count} devices?" },
+    staysLoggedIn: "This device stays logged in.",
   },
   appearance: {
     intro: "Applies to this device.",

@@ -26,6 +26,7 @@ export const signIn = texts("signIn", {
     replaceIntro: "Any previous recovery key will stop working.",
     use: "Use a recovery key",
     useIntro: "Enter the key that you saved when you signed up with a passkey. If you don't have it, ask the server operator for a reset link.",
+    isCode: "This looks like a two-factor code. Go back, log in as usual, and enter it when you're asked for a code.",
     wrong: "This key is wrong, or was already used or replaced.",
   },
   back: {

@@ -617,7 +617,8 @@ async def test_the_former_username_gets_the_reset_email_and_is_shown_with_the_li
     await poll_until(lambda: app.run_job(send_due_emails))
     code = link_in(await box.next("Set a new password")).partition("=")[2]
     assert await call_with_token(app, None, "check_reset_link", {"token": code}) == {
-        "username": "dan"
+        "username": "dan",
+        "user_id": str(await user_id(app, "other")),
     }
 
 

@@ -466,7 +466,11 @@ async def test_the_old_address_outruns_all_that_an_intruder_does(app, box, age_s
     app.clock.seconds += TAKE_BACK_DAYS * DAY_S - SETTLED_S - 60
 
     checked = await call_with_token(app, None, "check_reset_link", {"token": owners})
-    assert checked == {"username": "dan", "restores_email": True}
+    assert checked == {
+        "username": "dan",
+        "user_id": str(await user_id(app)),
+        "restores_email": True,
+    }
     token = (await reset(app, owners))["token"]
     assert await address_of(app, token) == ADDRESS
     assert [item["name"] for item in await review(app, token)] == [ADDRESS]
@@ -593,7 +597,9 @@ async def test_a_password_alone_does_not_cut_off_the_owners_recent_address(
         await remove(app, token, (await review(app, token))[0])
     assert bool(await app.leader.metadata.former_addresses(await user_id(app))) == expected
     if expected:
-        code = await take_back_code(app, box)
+        subject = "was secured" if how == "secure" else "address was changed"
+        code = await take_back_code(app, box, subject)
+        assert not [email for email in box.letters if "address was changed" in email["Subject"]]
         taken = await reset(app, code, password=PASSWORD)
         assert await address_of(app, taken["token"]) == ADDRESS
 

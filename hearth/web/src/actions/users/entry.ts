@@ -8,6 +8,7 @@ import type {
   ResetObject,
   LoginMethodsObject,
 } from "../../core/api/schema.ts";
+import { explainingCode } from "../../core/users/codes.ts";
 import { signIn } from "../../i18n/signIn.ts";
 import { setSecured } from "../../store/users/secured.ts";
 import { confirmAttempt, sendOnce, unconfirmed } from "../shell/once.ts";
@@ -87,8 +88,9 @@ export function checkResetLink(token: string): Promise<ResetLinkStatusObject> {
 
 /** Set a new password, and log in. If a two-factor code is needed first, the returned ticket is the link's `token`. */
 export async function resetPassword(token: string, username: string, password: string, code: string): Promise<Ticket | null> {
+  const body = { token, password, ...(code && { code }) };
   const send = async (): Promise<LoggedIn> => {
-    const reply = await request<ResetObject>("POST", "/auth/reset", { body: { token, password, ...(code && { code }) } });
+    const reply = await explainingCode(code, request<ResetObject>("POST", "/auth/reset", { body }));
     const { ended = [], backup_codes } = reply;
     if (reply.token && (ended.length || backup_codes)) setSecured({ token: reply.token, ended, backup_codes });
     return reply;

@@ -1,5 +1,6 @@
 // Turns two-factor authentication on and off.
 import { request } from "../../api/client.ts";
+import { explainingCode } from "../../core/users/codes.ts";
 import * as store from "../../store/users/session.ts";
 import { apply } from "../../store/index.ts";
 import { rotateToken } from "./session.ts";
@@ -27,7 +28,7 @@ export async function regenerateRecoveryCodes(password: string): Promise<string[
 }
 
 export async function disableTotp(code: string): Promise<void> {
-  await rotateToken((options) => request<Reply>("POST", "/users/@me/mfa/totp/disable", { ...options, body: { code } }));
+  await rotateToken((options) => explainingCode(code, request<Reply>("POST", "/users/@me/mfa/totp/disable", { ...options, body: { code } })));
   setEnabled(false);
 }
 

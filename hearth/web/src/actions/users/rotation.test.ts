@@ -6,7 +6,7 @@ import { request } from "../../api/client.ts";
 import { keep, read } from "../../store/shell/kept.ts";
 import { seemsConnected, session, token } from "../../store/users/session.ts";
 import { disableTotp, enableTotp } from "./mfa.ts";
-import { changeAccount, enter, logOut } from "./session.ts";
+import { changeAccount, endSessions, enter, logOut } from "./session.ts";
 
 vi.mock("../../gateway/network.ts");
 vi.mock("../../gateway/pool.ts");
@@ -112,6 +112,22 @@ test("a lost response leads to the login, and keeps the drafts", async () => {
   rotation.reject(new TypeError("Failed to fetch"));
   await wait(10_000);
   expect([await changed, session.phase, read(DRAFT, null)]).toEqual(["failed", "out", "half a thought"]);
+  expect(session.reason).toContain("probably saved");
+});
+
+test("every tab says that an unanswered change was probably saved", async () => {
+  keep("unansweredChange", true);
+  revoke();
+  await wait();
+  expect(session.reason).toContain("probably saved");
+});
+
+test("a refused change doesn't explain a later logout", async () => {
+  rotation.resolve(Response.json({ code: 50035 }, { status: 400 }));
+  await changePassword().catch(() => {});
+  revoke();
+  await wait();
+  expect(session.reason).toBe("You were logged out. Log in again.");
 });
 
 test("a change that is itself refused doesn't wait for its own response", async () => {
@@ -162,4 +178,35 @@ test("a response after a logout doesn't log in again", async () => {
   await wait();
   await changed;
   expect([session.phase, read("token", null)]).toEqual(["out", null]);
+});
+
+test.each([
+  ["another account revokes", "2", ["MQ.a.a"]],
+  ["the same account keeps", "1", []],
+])("a login to %s the session that another tab has stored", async (_, userId, expected) => {
+  const revoked: unknown[] = [];
+  vi.stubGlobal("fetch", async (url: string, init: RequestInit) => {
+    if (url.endsWith("/auth/logout")) revoked.push(new Headers(init.headers).get("Authorization"));
+    return new Response(null, { status: 204 });
+  });
+  keep("token", "MQ.a.a");
+  const next = `${btoa(userId).replaceAll("=", "")}.b.b`;
+  enter({ token: next });
+  await wait();
+  expect([revoked, read("token", null), read(DRAFT, null)]).toEqual([expected, next, "half a thought"]);
+});
+
+test("logging out devices skips those that have gone", async () => {
+  const ended: string[] = [];
+  vi.stubGlobal("fetch", async (_: string, init: { body: string }) => {
+    const hashes = (JSON.parse(init.body) as { session_id_hashes: string[] }).session_id_hashes;
+    const errors = { session_id_hashes: { [hashes.indexOf("gone")]: { _errors: [{ code: "INVALID_SESSION", message: "No" }] } } };
+    if (hashes.includes("gone")) return Response.json({ code: 50035, errors }, { status: 400 });
+    ended.push(...hashes);
+    return new Response(null, { status: 204 });
+  });
+  const done = endSessions(["a", "gone", "b"], "password");
+  await wait();
+  await done;
+  expect(ended).toEqual(["a", "b"]);
 });

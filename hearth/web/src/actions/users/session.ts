@@ -6,6 +6,8 @@ import { revoke } from "../../api/revocation.ts";
 import { onLink } from "../../core/api/link.ts";
 import { Refusal } from "../../core/api/refusal.ts";
 import { resyncClock, sampleClock } from "../../core/time/serverClock.ts";
+import { explainingCode, kindOfCode } from "../../core/users/codes.ts";
+import { userIdOf } from "../../core/users/tokens.ts";
 import { Connection } from "../../gateway/socket.ts";
 import type { AuthSession, OwnUser } from "../../core/api/types.ts";
 import { gateway } from "../../i18n/gateway.ts";
@@ -17,7 +19,7 @@ import * as outbox from "../../store/messages/outbox.ts";
 import { DEVICE } from "../../store/shell/prefs.ts";
 import { serverConfig } from "../../store/shell/serverConfig.ts";
 import { detectFreeze } from "../../store/users/idle.ts";
-import { duringRotation, forgetReplaced, noteReplaced, rotationsSettled, successorOf } from "../../store/users/rotation.ts";
+import { duringRotation, forgetReplaced, isRotating, noteReplaced, rotationsSettled, successorOf } from "../../store/users/rotation.ts";
 import { ALERT_MARKS, noteOwnChange } from "../../store/users/securityAlerts.ts";
 import * as store from "../../store/users/session.ts";
 import { VOICE_DEVICE } from "../../store/voice/voiceDevice.ts";
@@ -40,6 +42,9 @@ whenAnswered(() => {
 });
 whenChanging(noteOwnChange);
 
+/** Set while a request may have replaced the token without a response. It's stored, so that other tabs and a reload can say so. */
+const UNANSWERED = "unansweredChange";
+
 /** Log in with the token that this browser has stored, if any. */
 export function resume(): void {
   watchNetwork(() => connection?.monitor);
@@ -52,8 +57,9 @@ export function resume(): void {
   });
   for (const token of revoking()) void finishLogout(token);
   const kept = store.token();
-  if (kept) start(kept);
-  else void forgetEnded();
+  if (kept) return start(kept);
+  if (read(UNANSWERED, false)) store.ended(gateway.changeUnanswered);
+  void forgetEnded();
 }
 
 /** Send a gateway command. */
@@ -116,6 +122,8 @@ function start(token: string): void {
       if (mayHaveRestarted && connection) crowd = connection.waitForTurn("request");
       isFirst &&= name !== "READY";
       if (name === "READY" || name === "RESUMED") resyncClock();
+      // The token still works, so an unanswered change was never made.
+      if (name === "READY" && !isRotating()) keep(UNANSWERED, null);
       // The version is the server's time. Mutes and statuses need it before the first response arrives.
       if (name === "READY") sampleClock((d as { read_state?: { version: number } }).read_state?.version ?? NaN, MAX_READY_AGE_MS);
       if (resumed) sampleClock(resumed.now ?? resumed.server?.now ?? NaN, MAX_READY_AGE_MS);
@@ -148,15 +156,12 @@ function start(token: string): void {
   resetMarks(connection);
 }
 
-/** The token of a request that may have replaced it, and whose response never arrived. */
-let maybeReplaced: string | null | undefined;
-
 /** End the session because the server no longer accepts the token, unless a tab of this browser has replaced it. */
 export async function lost(): Promise<void> {
   const refused = store.token();
   await rotationsSettled();
   followRotation();
-  if (refused && store.token() === refused) end(refused === maybeReplaced ? gateway.changeUnanswered : gateway.loggedOut);
+  if (refused && store.token() === refused) end(read(UNANSWERED, false) ? gateway.changeUnanswered : gateway.loggedOut);
 }
 
 /** Continue the session with a new token. The page keeps its state, and a call rejoins as after any reconnect. */
@@ -176,11 +181,14 @@ watchOtherTabs(() => store.TOKEN, followRotation);
 /** Send a request whose response may replace the token. The server can refuse the old token before that response arrives. */
 export function rotateToken<T extends { token?: string }>(send: (options: Options) => Promise<T>): Promise<T> {
   return duringRotation(async () => {
+    const wasUnanswered = read<true | null>(UNANSWERED, null);
+    keep(UNANSWERED, true);
     const reply = await send({ rotatesToken: true }).catch((error: unknown) => {
       // A 401 may answer the automatic retry of a request that has succeeded.
-      if (error instanceof Refusal && (error.passing || error.status === 401)) maybeReplaced = store.token();
+      if (error instanceof Refusal && !error.passing && error.status !== 401) keep(UNANSWERED, wasUnanswered);
       throw error;
     });
+    keep(UNANSWERED, null);
     const old = store.token();
     if (reply.token && old) {
       noteReplaced(old);
@@ -251,9 +259,21 @@ export async function logIn(login: string, password: string): Promise<Ticket | n
   return enter(await request("POST", "/auth/login", { body: { login, password, undelete: true } }));
 }
 
+/** End the session of another account that this browser holds, perhaps in another tab. Nobody could log it out later. */
+function endOtherAccount(token: string): void {
+  const earlier = read<string | null>(store.TOKEN, null);
+  if (!earlier || userIdOf(earlier) === userIdOf(token)) return;
+  // Its drafts stay, because nobody was asked about them.
+  if (store.token()) end("");
+  keep(REVOKING, [...revoking(), earlier]);
+  void finishLogout(earlier);
+}
+
 /** Begin the session of a log-in's reply. Return a ticket instead if the account also needs a code. */
 export function enter(reply: LoggedIn): Ticket | null {
   if (reply.token) {
+    endOtherAccount(reply.token);
+    keep(UNANSWERED, null);
     start(reply.token);
     return null;
   }
@@ -262,10 +282,9 @@ export function enter(reply: LoggedIn): Ticket | null {
 
 /** Finish a log-in with a code of the authenticator app, or with a recovery code. */
 export async function logInWithCode(ticket: string, code: string): Promise<void> {
-  const digits = code.replace(/[\s-]/g, "");
-  const how = /^\d{6}$/.test(digits) ? "totp" : "backup";
-  const body = { ticket, code: how === "totp" ? digits : code.trim() };
-  start((await request<{ token: string }>("POST", `/auth/mfa/${how}`, { body })).token);
+  const how = kindOfCode(code) === "totp" ? "totp" : "backup";
+  const body = { ticket, code: code.trim() };
+  enter(await explainingCode(code, request<LoggedIn>("POST", `/auth/mfa/${how}`, { body })));
 }
 
 export interface Registration {
@@ -332,8 +351,16 @@ export async function listSessions(): Promise<AuthSession[]> {
   return (await request<{ user_sessions: AuthSession[] }>("GET", "/auth/sessions")).user_sessions;
 }
 
+/** Log out devices. Those that have logged out meanwhile are skipped. */
 export async function endSessions(hashes: string[], password: string): Promise<void> {
-  await request("POST", "/auth/sessions/logout", { body: { session_id_hashes: hashes, password } });
+  try {
+    await request("POST", "/auth/sessions/logout", { body: { session_id_hashes: hashes, password } });
+  } catch (error) {
+    const fields = error instanceof Refusal ? error.fields : {};
+    const remaining = hashes.filter((_, index) => !fields[`session_id_hashes.${index}`]);
+    if (remaining.length === hashes.length) throw error;
+    if (remaining.length) await endSessions(remaining, password);
+  }
 }
 
 export interface Profile {

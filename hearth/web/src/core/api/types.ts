@@ -397,6 +397,7 @@ export interface Invite {
 export interface AuthSession {
   id_hash: string;
   approx_last_used_time: string;
+  logged_in_at: string;
   client_info: { os: string | null; platform: string | null };
 }
 

@@ -33,7 +33,7 @@ export async function duringRotation<T>(work: () => Promise<T>): Promise<T> {
   }
 }
 
-function isRotating(): boolean {
+export function isRotating(): boolean {
   return running > 0 || Math.abs(deviceNow() - read(STARTED_AT, -Infinity)) < MAX_WAIT_MS;
 }
 

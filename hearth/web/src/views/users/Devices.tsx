@@ -3,21 +3,21 @@ import { createSignal, type JSX, onCleanup, Show } from "solid-js";
 import { createBackgroundResource, createResource } from "../../ui/loading/resource.ts";
 import { listRemotes, removeRemote } from "../../actions/voice/remotes/manage.ts";
 import { endSessions, listSessions, registration } from "../../actions/users/session.ts";
-import { ago } from "../../core/time/time.ts";
+import type { AuthSession } from "../../core/api/types.ts";
+import { ago, stamp } from "../../core/time/time.ts";
 import { remotes as remoteText } from "../../i18n/remotes.ts";
 import { settings } from "../../i18n/settings.ts";
 import { shell } from "../../i18n/shell.ts";
 import { draftOf } from "../../parts/shell/drafts.ts";
 import { addingDevice as adding } from "../../parts/users/addDevice.ts";
 import { deviceName } from "../../parts/users/deviceName.ts";
-import { createProof, ProofField } from "../../parts/users/Proof.tsx";
+import { ProofDialog } from "../../parts/users/Proof.tsx";
 import { newestEventId } from "../../store/users/securityAlerts.ts";
 import { session } from "../../store/users/session.ts";
-import { now } from "../../store/time/clock.ts";
+import { now, today } from "../../store/time/clock.ts";
 import { Button } from "../../ui/Button.tsx";
 import { deviceIcon, Icon } from "../../ui/Icon.tsx";
 import { Rows } from "../../ui/Rows.tsx";
-import { attempt } from "../../ui/toast.tsx";
 import { RemoteList } from "../voice/remotes/RemoteList.tsx";
 import { AddDevice } from "./AddDevice.tsx";
 import { History } from "./security/History.tsx";
@@ -26,32 +26,36 @@ import styles from "../settings/Settings.module.css";
 
 const text = settings.devices;
 
+/** The time of the login tells devices of the same kind apart. */
+function describe(device: AuthSession): string {
+  const used = text.used({ when: ago(Date.parse(device.approx_last_used_time), now()) });
+  const since = text.since({ when: stamp(Date.parse(device.logged_in_at), today()) });
+  return `${used} · ${since}`;
+}
+
 export function Devices(): JSX.Element {
   const [list, { refetch }] = createResource(() => `${session.authSessionHash} ${newestEventId()}`, listSessions);
   const [remotes, { refetch: refetchRemotes }] = createResource(listRemotes, { initialValue: [] });
   // A draft survives a proof at a provider.
   const chosen = draftOf("devices.ending", () => "");
-  const ending = () => (chosen() ? chosen().split(" ") : null);
-  const setEnding = (hashes: string[] | null) => chosen.set(hashes?.join(" ") ?? "");
   onCleanup(chosen.clear);
   onCleanup(adding.clear);
   const [isSsoOnly, setSsoOnly] = createSignal(false);
   createBackgroundResource(() => registration().then((server) => setSsoOnly(Boolean(server.sso_only))));
-  const password = createProof();
-  const others = () => (list.latest ?? []).filter((one) => one.id_hash !== session.authSessionHash).map((one) => one.id_hash);
-  const end = () =>
-    attempt(async () => {
-      const hashes = ending() ?? [];
-      await endSessions(hashes, password());
-      // "All other devices" includes this browser's remotes. The rest end with their logins.
-      if (hashes.length > 1) await Promise.all((await listRemotes()).map((remote) => removeRemote(remote.id)));
-    }).then((done) => {
-      if (!done) return;
-      setEnding(null);
-      password.set("");
-      void refetch();
-      void refetchRemotes();
-    });
+  const others = () => (list.latest ?? []).filter((one) => one.id_hash !== session.authSessionHash);
+  const ending = () => others().filter((one) => chosen().split(" ").includes(one.id_hash));
+  const ask = (devices: AuthSession[]) => chosen.set(devices.map((one) => one.id_hash).join(" "));
+  const only = () => (ending().length === 1 ? ending()[0] : undefined);
+  const question = (one = only()) => (one ? text.question({ device: deviceName(one.client_info) }) : text.questionAll({ count: ending().length }));
+  const details = (one = only()) => (one ? describe(one) : text.staysLoggedIn);
+  const end = async (password: string) => {
+    const hashes = ending().map((one) => one.id_hash);
+    await endSessions(hashes, password);
+    // "All other devices" includes this browser's remotes. The rest end with their logins.
+    if (hashes.length > 1) await Promise.all((await listRemotes()).map((remote) => removeRemote(remote.id)));
+    void refetch();
+    void refetchRemotes();
+  };
   return (
     <div class={styles.section}>
       <h1>{settings.tabs.sessions}</h1>
@@ -62,52 +66,28 @@ export function Devices(): JSX.Element {
             <Icon name={deviceIcon(one.client_info.os ?? "")} size={24} />
             <span class="grow">
               <b>{deviceName(one.client_info)}</b>
-              <span class="soft small">
-                {one.id_hash === session.authSessionHash ? text.current : text.used({ when: ago(Date.parse(one.approx_last_used_time), now()) })}
-              </span>
+              <span class="soft small">{one.id_hash === session.authSessionHash ? text.current : describe(one)}</span>
             </span>
             <Show when={one.id_hash !== session.authSessionHash}>
-              <Button kind="quiet" onClick={() => setEnding([one.id_hash])}>
+              <Button kind="quiet" onClick={() => ask([one])}>
                 {text.logOut}
               </Button>
             </Show>
           </>
         )}
       </Rows>
-      <Show
-        when={ending()}
-        fallback={
-          <div class={styles.actions}>
-            <Show when={!isSsoOnly()}>
-              <Button icon="mobile" onClick={() => adding.set("open")}>
-                {shell.addDevice}
-              </Button>
-            </Show>
-            <Show when={others().length > 1}>
-              <Button onClick={() => setEnding(others())}>{text.logOutAll}</Button>
-            </Show>
-          </div>
-        }
-      >
-        {(some) => (
-          <form
-            class={styles.part}
-            onSubmit={(event) => {
-              event.preventDefault();
-              void end();
-            }}
-          >
-            <ProofField proof={password} focus />
-            <div class={styles.actions}>
-              <Button type="submit" kind="bad" disabled={!password()}>
-                {text.logOutSome({ count: some().length })}
-              </Button>
-              <Button kind="quiet" onClick={() => setEnding(null)}>
-                {settings.cancel}
-              </Button>
-            </div>
-          </form>
-        )}
+      <div class={styles.actions}>
+        <Show when={!isSsoOnly()}>
+          <Button icon="mobile" onClick={() => adding.set("open")}>
+            {shell.addDevice}
+          </Button>
+        </Show>
+        <Show when={others().length > 1}>
+          <Button onClick={() => ask(others())}>{text.logOutAll}</Button>
+        </Show>
+      </div>
+      <Show when={ending().length}>
+        <ProofDialog bad title={question()} intro={details()} action={text.logOut} run={end} onClose={chosen.clear} />
       </Show>
       <Show when={adding() && !isSsoOnly()}>
         <AddDevice onClose={() => (adding.clear(), void refetch())} />

@@ -3,11 +3,13 @@ import { createEffect, createSignal, type JSX, Show } from "solid-js";
 import { disableTotp, drawSecret, enableTotp, regenerateRecoveryCodes } from "../../actions/users/mfa.ts";
 import { base32 } from "../../core/users/base32.ts";
 import { Refusal } from "../../core/api/refusal.ts";
+import { entry } from "../../i18n/entry.ts";
 import { settings } from "../../i18n/settings.ts";
 import { signIn } from "../../i18n/signIn.ts";
 import { draftOf } from "../../parts/shell/drafts.ts";
 import { BackupCodes } from "../../parts/users/BackupCodes.tsx";
 import { createProof, ProofDialog, ProofField } from "../../parts/users/Proof.tsx";
+import { SecondFactorField } from "../../parts/users/SecondFactorField.tsx";
 import { me } from "../../store/users/session.ts";
 import { Button } from "../../ui/Button.tsx";
 import { holdButton } from "../../ui/clicks/pending.ts";
@@ -50,9 +52,6 @@ export default function Mfa(): JSX.Element {
       else say(error.message, true);
     }
   };
-  const codeField = () => (
-    <TextField label={text.code} inputmode="numeric" autocomplete="one-time-code" error={errors().code} value={code()} onInput={(event) => setCode(event.currentTarget.value)} />
-  );
   const form = (
     <form
       class={styles.part}
@@ -70,7 +69,7 @@ export default function Mfa(): JSX.Element {
         fallback={
           <>
             <p class="soft">{text.on}</p>
-            {codeField()}
+            <SecondFactorField hint={entry.second.intro} error={errors().code} value={code()} onInput={(event) => setCode(event.currentTarget.value)} />
             <div class={styles.actions}>
               <Button type="submit" kind="bad" disabled={!code()}>
                 {text.turnOff}
@@ -102,7 +101,7 @@ export default function Mfa(): JSX.Element {
             </div>
           </div>
           <ProofField proof={password} error={errors().password} />
-          {codeField()}
+          <TextField label={text.code} inputmode="numeric" autocomplete="one-time-code" error={errors().code} value={code()} onInput={(event) => setCode(event.currentTarget.value)} />
           <div class={styles.actions}>
             <Button type="submit" kind="primary" disabled={!password() || !code()}>
               {text.turnOn}

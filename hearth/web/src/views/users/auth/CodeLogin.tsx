@@ -17,6 +17,7 @@ import { session } from "../../../store/users/session.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { navigate } from "../../../ui/router.ts";
 import { sending } from "../../../ui/sending.ts";
+import { AlreadyLoggedIn } from "./AlreadyLoggedIn.tsx";
 import { Card, CodeField } from "./Card.tsx";
 import styles from "./Entry.module.css";
 
@@ -95,12 +96,7 @@ export default function CodeLogin(props: { code: string }): JSX.Element {
   return (
     <Switch>
       <Match when={isLoggedIn()}>
-        {/* A load also picks up the session of another tab. */}
-        <Card title={text.loggedIn} intro={text.loggedInIntro} onSubmit={() => location.replace("/")}>
-          <Button type="submit" kind="primary" wide>
-            {entry.second.action}
-          </Button>
-        </Card>
+        <AlreadyLoggedIn intro={entry.loggedIn.code} />
       </Match>
       <Match when={claim()}>
         {(waiting) => (

@@ -6,7 +6,9 @@ import { prepareReview } from "../../../actions/users/security.ts";
 import { logIn, logInWithCode, type Registration, registration, type Ticket } from "../../../actions/users/session.ts";
 import { pendingClaim } from "../../../actions/users/loginCode.ts";
 import { checkClaimLink } from "../../../actions/users/signIn.ts";
+import type { ResetLinkStatusObject } from "../../../core/api/schema.ts";
 import { problems, suggestUsername } from "../../../core/users/account.ts";
+import { userIdOf } from "../../../core/users/tokens.ts";
 import { hasAuthenticator, passkeysWork } from "../../../core/users/passkeys.ts";
 import { Refusal } from "../../../core/api/refusal.ts";
 import { entry as text } from "../../../i18n/entry.ts";
@@ -14,11 +16,12 @@ import { signIn } from "../../../i18n/signIn.ts";
 import { awaited } from "../../../store/oauth/awaited.ts";
 import { movingBy } from "../../../store/imports/moving.ts";
 import { takeRestoring } from "../../../store/console/restoring.ts";
-import { session } from "../../../store/users/session.ts";
+import { session, token } from "../../../store/users/session.ts";
 import { unsavedKey } from "../../../store/users/unsavedKey.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { SelectField, TextField } from "../../../ui/Field.tsx";
 import { follow, navigate, path } from "../../../ui/router.ts";
+import { AlreadyLoggedIn } from "./AlreadyLoggedIn.tsx";
 import { Brand } from "./Brand.tsx";
 import styles from "./Entry.module.css";
 import { arrive, InvitedTo, lookUp } from "../../guilds/Invite.tsx";
@@ -26,6 +29,7 @@ import { OtherWays } from "./OtherWays.tsx";
 import { SaveKey } from "./SaveKey.tsx";
 import { createResource } from "../../../ui/loading/resource.ts";
 import { REVIEW_PATH } from "../../../parts/users/securing.ts";
+import { SecondFactorField } from "../../../parts/users/SecondFactorField.tsx";
 import { LegalLinks } from "../../../parts/shell/LegalLinks.tsx";
 import { serverName } from "../../../store/shell/identity.ts";
 
@@ -80,23 +84,23 @@ function Form(props: { kind: Kind; code: string; onRecoveryKey: (key: string) =>
   const settingUp = () => props.kind === "claim" && path() === "/welcome" && !returning();
   /** Whether the link comes from an operator in the console. */
   const appointed = () => props.kind === "claim" && path() === "/console" && !returning();
-  /** The code of a claim or reset link that no longer works. If the check fails, the form stays. */
+  /** The code of a claim or reset link that no longer works. */
   const [spent, setSpent] = createSignal<string>();
-  const [restoresEmail, setRestoresEmail] = createSignal(false);
+  const [checked, setChecked] = createSignal<{ link: string; status: ResetLinkStatusObject }>();
+  /** The account of a reset link. The form waits for it, so that nobody sets a password without seeing whose it is. */
+  const account = () => (checked()?.link === props.code ? checked()?.status : undefined);
   /** Set only if the server asks its first account who can create communities. */
   const [creators, setCreators] = createSignal<string>();
   createEffect(() => {
     const claim = props.kind === "claim" && props.code;
     if (claim) checkClaimLink(claim).then((link) => (link.valid ? link.asks_guild_creators && setCreators("operators") : setSpent(claim)), () => {});
   });
-  createEffect(() => {
-    const link = props.kind === "reset" && props.code;
-    if (!link) return;
-    checkResetLink(link).then((status) => {
-      setRestoresEmail(Boolean(status.restores_email));
-      if (status.username) setUsername(status.username);
-      else setSpent(link);
-    }, () => {});
+  createResource(() => props.kind === "reset" && props.code, async (link) => {
+    const status = await checkResetLink(link);
+    if (link !== props.code) return;
+    if (!status.username) return void setSpent(link);
+    setUsername(status.username);
+    setChecked({ link, status });
   });
   /** Whether the lost request has probably used up the link, so that only the login remains. */
   const returning = () => !!unconfirmedName && (spent() === props.code || invite()?.found === null);
@@ -105,6 +109,14 @@ function Form(props: { kind: Kind; code: string; onRecoveryKey: (key: string) =>
     if (spent() === props.code && props.kind === "reset") return { title: text.claim.spent, reason: text.reset.spent };
     if (spent() === props.code) return { title: text.claim.spent, reason: appointed() ? text.claim.spentOperator : text.claim.spentIntro };
     return invite()?.found === null ? invite() : undefined;
+  };
+
+  const earlierUserId = userIdOf(token());
+  /** Return why the session that this page began with must end first, if it must. */
+  const conflict = () => {
+    if (!earlierUserId || userIdOf(token()) !== earlierUserId || expired()) return undefined;
+    if (props.kind === "claim") return text.loggedIn.claim;
+    return account() && account()?.user_id !== earlierUserId ? text.loggedIn.reset({ name: username() }) : undefined;
   };
 
   const step = (): Step => {
@@ -130,7 +142,7 @@ function Form(props: { kind: Kind; code: string; onRecoveryKey: (key: string) =>
   const splitName = () => {
     const suggested = creating() && suggestUsername(username());
     if (!suggested) return;
-    if (!displayName()) setDisplayName(username().trim());
+    if (!displayName()) setDisplayName(username().trim().replace(/^@/, ""));
     setUsername(suggested);
   };
   const title = () => {
@@ -138,6 +150,7 @@ function Form(props: { kind: Kind; code: string; onRecoveryKey: (key: string) =>
     if (lost) return lost.title;
     if (settingUp()) return text.claim.inSetup;
     if (appointed()) return text.claim.operator;
+    if (step() === "reset" && account()) return text.reset.titleFor({ name: username() });
     if (step() === "closed" && admitting()) return text.create.title;
     if (step() === "closed") return mode() === "invite" ? text.create.inviteOnly : text.create.closed;
     if (!invited() || step() === "second") return text[step() as Exclude<Step, "closed">].title;
@@ -149,7 +162,7 @@ function Form(props: { kind: Kind; code: string; onRecoveryKey: (key: string) =>
     if (lost) return lost.reason;
     if (appointed()) return text.claim.operatorIntro;
     if (step() === "create" && byPasskey()) return signIn.signup.intro;
-    if (step() === "reset" && restoresEmail()) return text.reset.restoresEmail;
+    if (step() === "reset" && account()?.restores_email) return text.reset.restoresEmail;
     if (step() === "reset" && server()?.sso_only) return text.reset.ssoOnly;
     if (step() === "log" && restored && !onlyProviders()) return text.restored;
     if (step() === "log" && !invited() && awaited()) return text.awaited;
@@ -167,7 +180,7 @@ function Form(props: { kind: Kind; code: string; onRecoveryKey: (key: string) =>
     return step() === "create" ? text.invite.createAction : text.invite.logInAction;
   };
   createEffect(() => {
-    document.title = `${title()} · ${serverName()}`;
+    if (!conflict()) document.title = `${title()} · ${serverName()}`;
   });
 
   const inviteCode = () => (invited() ? props.code : undefined);
@@ -227,7 +240,7 @@ function Form(props: { kind: Kind; code: string; onRecoveryKey: (key: string) =>
     }
   };
 
-  return (
+  const page = () => (
     <main class={styles.page}>
       <form
         class={settingUp() ? `${styles.card} ${styles.wide}` : styles.card}
@@ -244,7 +257,7 @@ function Form(props: { kind: Kind; code: string; onRecoveryKey: (key: string) =>
           <p class="soft">{intro()}</p>
         </div>
         <Show
-          when={!expired() && step() !== "closed" && !onlyProviders()}
+          when={!expired() && step() !== "closed" && !onlyProviders() && (step() !== "reset" || account())}
           fallback={
             <>
               <Show when={providers().length && error()}>
@@ -252,7 +265,7 @@ function Form(props: { kind: Kind; code: string; onRecoveryKey: (key: string) =>
                   {error()}
                 </p>
               </Show>
-              <Show when={expired() || !onlyProviders()}>
+              <Show when={expired() || (step() === "closed" && !onlyProviders())}>
                 <Button kind="primary" wide onClick={() => navigate("/login")}>
                   {text.log.action}
                 </Button>
@@ -261,7 +274,8 @@ function Form(props: { kind: Kind; code: string; onRecoveryKey: (key: string) =>
           }
         >
           <Show when={step() !== "second"}>
-            <Show when={step() !== "reset"}>
+            {/* Password managers need the username beside the password. */}
+            <Show when={step() !== "reset"} fallback={<input class="unseen" type="text" autocomplete="username" value={username()} readonly tabindex="-1" aria-hidden="true" />}>
               <TextField
                 label={text.username}
                 name="username"
@@ -316,11 +330,7 @@ function Form(props: { kind: Kind; code: string; onRecoveryKey: (key: string) =>
             />
           </Show>
           <Show when={step() === "second" || guarded()}>
-            <TextField
-              label={text.code}
-              name="code"
-              autocomplete="one-time-code"
-              inputmode="numeric"
+            <SecondFactorField
               required
               ref={(element: HTMLInputElement) => queueMicrotask(() => element.focus())}
               hint={guarded() ? text.second.intro : undefined}
@@ -386,5 +396,10 @@ function Form(props: { kind: Kind; code: string; onRecoveryKey: (key: string) =>
       </form>
       <LegalLinks />
     </main>
+  );
+  return (
+    <Show when={conflict()} fallback={page()}>
+      {(reason) => <AlreadyLoggedIn intro={reason()} />}
+    </Show>
   );
 }

@@ -1,6 +1,7 @@
 // Asks for a recovery key, and then continues like a password reset link. The key never enters the address bar.
 import { createSignal, type JSX, Show } from "solid-js";
 import { checkResetLink } from "../../../actions/users/entry.ts";
+import { kindOfCode } from "../../../core/users/codes.ts";
 import { entry } from "../../../i18n/entry.ts";
 import { signIn } from "../../../i18n/signIn.ts";
 import { Button } from "../../../ui/Button.tsx";
@@ -16,6 +17,8 @@ export default function Recover(): JSX.Element {
   const [accepted, setAccepted] = createSignal("");
   const { busy, error, send } = sending(async () => {
     const typed = key();
+    const kind = kindOfCode(typed);
+    if (kind === "backup" || kind === "totp") throw new Error(text.isCode);
     if (!(await checkResetLink(typed)).username) throw new Error(text.wrong);
     setAccepted(typed);
   });

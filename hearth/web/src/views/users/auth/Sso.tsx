@@ -112,7 +112,7 @@ export default function Sso(props: { provider: string }): JSX.Element {
           <p class="soft">{words().intro}</p>
         </div>
         <Switch>
-          <Match when={second()}>{field({ label: entry.code, autocomplete: "one-time-code" }, entry.second.action)}</Match>
+          <Match when={second()}>{field({ label: entry.code, autocomplete: "one-time-code", autocapitalize: "none", spellcheck: false }, entry.second.action)}</Match>
           <Match when={mayCreate()}>
             {field({ label: entry.username, hint: entry.usernameHint, autocapitalize: "none", spellcheck: false }, visit?.invite ? entry.invite.createAction : entry.create.action)}
           </Match>
