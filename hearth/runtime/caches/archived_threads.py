@@ -8,6 +8,7 @@ from msgspec.structs import replace
 from hearth.core.commits import Entity
 from hearth.core.guilds.models import Snapshot
 from hearth.core.ports.clock import Clock
+from hearth.core.threads.models import Thread
 from hearth.core.threads.snapshots import thread_rows
 from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.metadata import MetadataStore
@@ -47,45 +48,50 @@ class ArchivedThreadCache:
             return snapshot
         return snapshot.with_threads(await self._metadata.threads(snapshot.guild.id, missing))
 
-    async def load(self, aggregate: Aggregate, channel_id: int) -> None:
-        """Put an archived thread into the snapshot of its aggregate, which this process owns.
+    async def load(self, aggregate: Aggregate, *channel_ids: int) -> None:
+        """Put archived threads into the snapshot of their aggregate, which this process owns.
 
         Other IDs change nothing. Only a thread in the snapshot can change, so this needs no lock.
         """
         snapshot = aggregate.snapshot
         if snapshot is None or snapshot.guild is None:
             return
-        if channel_id in snapshot.threads or channel_id in snapshot.channels:
-            return
-        self._used_at[channel_id] = self._clock.now()
-        if channel_id in snapshot.archived:
-            return
-        loading = self._loading.get(channel_id)
-        if loading is None:
-            loading = self._tasks.start(
-                self._load(aggregate, channel_id), name=f"thread-{channel_id}"
-            )
-            self._loading[channel_id] = loading
-        if (error := await asyncio.shield(loading)) is not None:
-            raise error
+        missing: set[int] = set()
+        for channel_id in channel_ids:
+            if channel_id not in snapshot.threads and channel_id not in snapshot.channels:
+                self._used_at[channel_id] = self._clock.now()
+                if channel_id not in snapshot.archived:
+                    missing.add(channel_id)
+        if unread := {channel_id for channel_id in missing if channel_id not in self._loading}:
+            task = self._tasks.start(self._load(aggregate, unread), name=f"threads-{aggregate.id}")
+            self._loading |= dict.fromkeys(unread, task)
+        for loading in {self._loading[channel_id] for channel_id in missing}:
+            if (error := await asyncio.shield(loading)) is not None:
+                raise error
 
-    async def _load(self, aggregate: Aggregate, thread_id: int) -> Exception | None:
+    async def _load(self, aggregate: Aggregate, thread_ids: set[int]) -> Exception | None:
         try:
-            rows = await self._metadata.threads(aggregate.id, [thread_id])
+            rows = await self._metadata.threads(aggregate.id, thread_ids)
         except Exception as error:  # noqa: BLE001 - each caller raises it
             return error
         finally:
-            del self._loading[thread_id]
+            for thread_id in thread_ids:
+                del self._loading[thread_id]
         snapshot = aggregate.snapshot
-        if not rows or snapshot is None or snapshot.thread(thread_id) is not None:
+        if snapshot is None:
             return None
-        # The channel or some members may have left the guild during the read.
-        (thread,) = rows
-        if thread.channel.archived and thread.channel.parent_id in snapshot.channels:
-            members = {i: member for i, member in thread.members.items() if i in snapshot.members}
+        threads: list[Thread] = []
+        for thread in rows:
+            channel = thread.channel
+            # The channel or some members may have left the guild during the read.
+            is_wanted = channel.archived and channel.parent_id in snapshot.channels
+            if is_wanted and snapshot.thread(channel.id) is None:
+                members = {i: each for i, each in thread.members.items() if i in snapshot.members}
+                threads.append(replace(thread, members=members))
+        if threads:
             if len(snapshot.archived) >= SOFT_LIMIT:
                 self._unload(aggregate, OVER_LIMIT_TTL_S)
-            self._publish(aggregate, thread_rows([replace(thread, members=members)]), ())
+            self._publish(aggregate, thread_rows(threads), ())
         return None
 
     def unload(self, aggregates: Iterable[Aggregate]) -> None:

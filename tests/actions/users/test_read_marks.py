@@ -17,6 +17,7 @@ from hearth.runtime import rpc
 from hearth.runtime.runtime import Runtime
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, TEXT, AppHarness
 from tests.support.actions.push import dm
+from tests.support.actions.threads import start_thread
 
 
 async def stored(app: AppHarness, user_id: int = BOB) -> dict[int, int]:
@@ -186,3 +187,19 @@ async def test_posting_after_mark_unread_reads_the_channel(app: AppHarness, is_f
     await app.run_job(unread.step)
     await app.flush_read_states()
     assert await stored(app) == {TEXT: int(sent["id"])}
+
+
+async def test_archived_threads_are_read_in_one_query(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch
+):
+    thread_ids = [await start_thread(app) for _ in range(3)]
+    for thread_id in thread_ids:
+        await app.call("update_channel", ANN, {"archived": True}, channel_id=thread_id)
+    for _ in range(2):
+        app.leader.archived_threads.unload([await app.leader.load_aggregate(GUILD)])
+        app.clock.seconds += 3600
+    read = AsyncMock(wraps=app.leader.metadata.threads)
+    monkeypatch.setattr(app.leader.metadata, "threads", read)
+    assert not await save_read_marks(app.leader, [ReadMark(CAT, id, id, None) for id in thread_ids])
+    assert await stored(app, CAT) == {id: id for id in thread_ids}
+    assert read.await_count == 1
