@@ -156,7 +156,7 @@ async def _attempt(job: ImportJob) -> bool:
         await job.save(
             state=ImportStatus.STOPPED.value, reason=reason, subject=subject, token=token
         )
-        text = f"The import {job.run.id} has stopped. {describe_reason(reason)}"
+        text = f"The import of “{job.run.name}” has stopped. {describe_reason(reason)}"
         await raise_alert(job.runtime, ALERT_KEY, text, "Resume, finish or undo the import.")
     return True
 

@@ -1,16 +1,16 @@
 """Warns operators of a wrong clock, and of deletions that their actions will cause."""
 
-from datetime import UTC, datetime
-
 from hearth.actions.moderation.retention.exemptions import import_deadlines
 from hearth.actions.moderation.retention.pending import count_pending
 from hearth.actions.moderation.undo.expiry import PERIOD_CURSOR
 from hearth.actions.operator.alerts import clear_alert, raise_alert
-from hearth.actions.operator.operator_log import log_operator_action
+from hearth.actions.operator.operator_log import get_operator_id, log_operator_action
 from hearth.actions.operator.retention import review_server_rule
+from hearth.core.errors import NOT_IN_CONSOLE, ApiError
 from hearth.core.ids import first_id
-from hearth.core.moderation.retention.models import DAY_MS, GRACE_MS, MAX_CLOCK_RATE
+from hearth.core.moderation.retention.models import DAY_MS, GRACE_MS, MAX_CLOCK_RATE, RetentionRule
 from hearth.core.operations import operation
+from hearth.core.operator.models import format_alert_time
 from hearth.runtime.checked_clock import estimate_wall
 from hearth.runtime.expiry_clock import MAX_SKEW_MS
 from hearth.runtime.runtime import Runtime
@@ -41,15 +41,25 @@ async def wake_expiry_alerts(scope: SystemScope) -> None:
 @operation()
 async def confirm_clock(scope: OperatorScope) -> None:
     """Accept the system time, so that everything that has expired by then is deleted."""
+    if get_operator_id(scope) and not can_confirm_clock_in_console(scope.runtime):
+        raise ApiError(NOT_IN_CONSOLE)
     await log_operator_action(scope, "confirm_clock")
     await scope.runtime.expiry_clock.confirm()
     scope.runtime.clock_watch.check()
     await _update_clock_alert(scope.runtime)
 
 
+def can_confirm_clock_in_console(runtime: Runtime) -> bool:
+    """Return whether clients see the system time, so that the operator can check it there."""
+    return estimate_wall(runtime.clock) is None
+
+
 async def _update_clock_alert(runtime: Runtime) -> None:
     skew_ms = runtime.expiry_clock.skew_ms()
-    remedy = "Check the system time. If it is right, run `hearth admin confirm-clock`."
+    step = "run `hearth admin confirm-clock`"
+    if can_confirm_clock_in_console(runtime):
+        step = f"confirm it in the console, or {step}"
+    remedy = f"Check the system time. If it is right, {step}."
     if estimate_wall(runtime.clock) is not None:
         text = (
             "The system clock is unset, or more than five years ahead of the last known time."
@@ -75,6 +85,8 @@ async def _update_retention_alert(runtime: Runtime) -> None:
     rules = await runtime.metadata.led_retention_rules(None)
     waiting = [rule for rule in rules if rule.is_waiting and not (rule.guild_id and rule.author_id)]
     imports = await import_deadlines(runtime) if rules else {}
+    wall_ms = runtime.wall_ms()
+    starts_ms = [rule.starts_at_ms(wall_ms) for rule in waiting]
     # Counting reads the history, and a changed text would show the alert again.
     causes = (
         {rule.revision for rule in rules if rule in waiting or imports},
@@ -82,22 +94,24 @@ async def _update_retention_alert(runtime: Runtime) -> None:
         {(run.id, run.state) for run in await runtime.metadata.list_import_runs()}
         if imports
         else (),
+        # A rule's countdown begins with its first update, which moves its end once.
+        {rule.wait_ms < GRACE_MS for rule in waiting},
     )
     if causes == runtime.messages.retention_alert_causes:
         return
     guild_ids = {*imports, *(rule.guild_id for rule in waiting)}
     counts = await count_pending(runtime, [None] if None in guild_ids else guild_ids)
     if waiting or counts.messages or counts.files:
-        waits = [rule.wait_ms for rule in waiting]
-        waits += map(runtime.expiry_clock.wait_ms, imports.values())
-        start = _format_time(runtime, min(waits))
+        starts_ms += [wall_ms + runtime.expiry_clock.wait_ms(each) for each in imports.values()]
+        start = format_alert_time(min(starts_ms))
+        names = await runtime.metadata.get_guild_names([*imports])
         sentences = [
             f"Retention will permanently delete content as early as {start}.",
             f"Messages: {counts.messages}{'+' * counts.partial}.",
             f"Files: {counts.files}{'+' * counts.partial}.",
             f"Audit log entries: {counts.audit_log_entries}.",
-            *(rule.limits.describe(rule.target_id) for rule in waiting[:MAX_NAMED_RULES]),
-            *(f"Rules apply to community {id} a day after its import ends." for id in imports),
+            *[await _describe_rule(runtime, rule) for rule in waiting[:MAX_NAMED_RULES]],
+            *(f"Rules apply to “{name}” a day after its import ends." for name in names.values()),
         ]
         remedy = (
             "To keep it, change the rules under Retention in the console, or in the settings of"
@@ -107,6 +121,18 @@ async def _update_retention_alert(runtime: Runtime) -> None:
     else:
         await clear_alert(runtime, "retention")
     runtime.messages.retention_alert_causes = causes
+
+
+async def _describe_rule(runtime: Runtime, rule: RetentionRule) -> str:
+    if rule.guild_id is None:
+        return rule.limits.describe(None)
+    snapshot = await runtime.load_membership(rule.guild_id, ())
+    if snapshot is None or snapshot.guild is None:
+        return "Another rule belongs to a deleted community."
+    if rule.channel_id is None:
+        return rule.limits.describe(snapshot.guild.name)
+    channel = snapshot.channels.get(rule.channel_id)
+    return rule.limits.describe(snapshot.guild.name, channel.name if channel else "deleted-channel")
 
 
 async def _update_undo_period_alert(runtime: Runtime) -> None:
@@ -132,13 +158,9 @@ async def _update_undo_period_alert(runtime: Runtime) -> None:
         text = (
             f"moderation.keep_deleted_hours was lowered to {keep_s // 3600}. Older moderator"
             " actions, and the content that they deleted, will be erased at"
-            f" {_format_time(runtime, clock.wait_ms(deadline_ms))}."
+            f" {format_alert_time(runtime.wall_ms() + clock.wait_ms(deadline_ms))}."
             f" Actions: {count}{'+' * (count == MAX_COUNTED_ACTIONS)}."
         )
         await raise_alert(runtime, "undo-period", text, "To keep them, raise the setting again.")
     else:
         await clear_alert(runtime, "undo-period")
-
-
-def _format_time(runtime: Runtime, wait_ms: int) -> str:
-    return f"{datetime.fromtimestamp((runtime.wall_ms() + wait_ms) / 1000, UTC):%Y-%m-%d %H:%M} UTC"

@@ -13,7 +13,9 @@ from hearth import __version__
 from hearth.actions.messages.search import rebuild_search
 from hearth.actions.operator.account_deletion import finish_deletions
 from hearth.actions.operator.alerts import flush_alerts
+from hearth.actions.operator.expiry_alerts import can_confirm_clock_in_console
 from hearth.actions.operator.operator_log import log_operator_action
+from hearth.actions.operator.stamps import can_confirm_data_in_console
 from hearth.actions.operator.statistics import show_stats
 from hearth.core.backups.takeover import get_takeover_reason
 from hearth.core.errors import FEATURE_DISABLED, ApiError, invalid_form
@@ -125,6 +127,8 @@ class ServerOverview(Struct, kw_only=True):
     tasks: dict[str, MaintenanceTask]
     rooms: list[RoomSummary]
     search_ready: bool
+    can_confirm_data: bool
+    can_confirm_clock: bool
 
 
 class StatisticsForm(Struct):
@@ -175,6 +179,8 @@ async def show_server(scope: OperatorScope) -> ServerOverview:
         tasks=runtime.operator.tasks,
         rooms=await _list_rooms(runtime),
         search_ready=runtime.search.ready,
+        can_confirm_data=can_confirm_data_in_console(runtime),
+        can_confirm_clock=can_confirm_clock_in_console(runtime),
     )
 
 

@@ -12,7 +12,6 @@
 import asyncio
 import logging
 import random
-import time
 from collections.abc import Generator
 from contextlib import contextmanager
 
@@ -33,7 +32,7 @@ from hearth.actions.users.auth.sso_removals import (
 from hearth.core.encryption import unseal
 from hearth.core.errors import ApiError
 from hearth.core.operations import operation
-from hearth.core.operator.models import UNKNOWN_UID, OperatorLogEntry
+from hearth.core.operator.models import UNKNOWN_UID, OperatorLogEntry, format_alert_time
 from hearth.core.ports.errors import StorageError, failure_reason
 from hearth.core.retry import FailureKind
 from hearth.core.users.auth.login_methods import RESTORED, IdentityChange, SsoIdentity
@@ -376,11 +375,11 @@ class _ProviderCheck:
         if not restored:
             return ""
         since_ms = min(item.unconfirmed_since_ms or self._runtime.wall_ms() for item in restored)
-        date = time.gmtime((since_ms + self._policy.grace_ms) / 1000)
+        deadline = format_alert_time(since_ms + self._policy.grace_ms)
         return (
             f"Since the restore or rollback, {self._provider.name} has not confirmed"
             f" {len(restored)} of its accounts. They will be locked on"
-            f" {time.strftime('%Y-%m-%d at %H:%M', date)} UTC, unless their users log in there."
+            f" {deadline}, unless their users log in there."
             " Users whom it removed since the backup have access until then, so disable them."
         )
 

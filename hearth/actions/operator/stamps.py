@@ -6,7 +6,8 @@ from collections.abc import Awaitable, Callable
 from contextlib import suppress
 
 from hearth.actions.operator.alerts import clear_alert, raise_alert
-from hearth.actions.operator.operator_log import log_operator_action
+from hearth.actions.operator.operator_log import get_operator_id, log_operator_action
+from hearth.core.errors import NOT_IN_CONSOLE, ApiError
 from hearth.core.operations import operation
 from hearth.core.operator.stamps import BUCKET_TAKEOVER_CURSOR, DOUBT_CURSOR, Doubt, Standing
 from hearth.core.ports.errors import StorageError, failure_reason
@@ -70,9 +71,19 @@ async def renew_at_stop(runtime: Runtime) -> None:
             await _try_each(runtime, StoreGuard.renew)
 
 
+def can_confirm_data_in_console(runtime: Runtime) -> bool:
+    """Return whether no other copy can share this server's files or messages.
+
+    Two copies' consoles look alike, and confirming the wrong one would delete the other's data.
+    """
+    return not runtime.stamps.guards()
+
+
 @operation()
 async def confirm_data(scope: OperatorScope) -> None:
     """Accept this data as the current one, so that it may change external services again."""
+    if get_operator_id(scope) and not can_confirm_data_in_console(scope.runtime):
+        raise ApiError(NOT_IN_CONSOLE)
     await log_operator_action(scope, "confirm_data")
     runtime, state = scope.runtime, scope.runtime.stamps
     try:
@@ -121,9 +132,12 @@ async def verify_stamps(runtime: Runtime) -> None:
         event = "restored" if doubt == Doubt.RESTORED else "moved or copied"
         cause = f"This server's data was {event}, so its original may still be in use."
     if cause and (effects := await _describe_effects(runtime, is_outdated=bool(held))):
+        step = "run `hearth admin confirm-data`"
+        if can_confirm_data_in_console(runtime):
+            step = f"confirm the data in the console, or {step}"
         remedy = (
             "Make sure that only one server uses this storage and these settings, and that it has"
-            " the newest data. On that server, run `hearth admin confirm-data`."
+            f" the newest data. On that server, {step}."
         )
         await raise_alert(runtime, ALERT_KEY, f"{cause} {effects}", remedy)
     elif all(guard.standing is not None for guard in state.guards()):

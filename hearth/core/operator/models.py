@@ -1,5 +1,7 @@
 """The operator log and alerts. Only operators can read them."""
 
+from datetime import UTC, datetime
+
 from msgspec import Struct
 
 from hearth.core.backups.takeover import TakeoverReason, get_takeover_reason
@@ -57,6 +59,11 @@ class AlertObject(Struct, frozen=True, gc=False):
     since: str
     take_over: TakeoverReason | None = None
     """Set if backups are blocked until the destination is taken over."""
+
+
+def format_alert_time(wall_ms: int) -> str:
+    """Return a time for an alert's text. The client finds this form, and shows its local time."""
+    return f"{datetime.fromtimestamp(wall_ms / 1000, UTC):%Y-%m-%d %H:%M} UTC"
 
 
 def alert_object(alert: Alert) -> AlertObject:

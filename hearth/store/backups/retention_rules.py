@@ -43,7 +43,16 @@ def restart_rules(sql: sqlite3.Connection) -> list[str]:
     if "author_id" in columns:
         sql.execute("UPDATE retention_rules SET author_id = NULL")
     rules = _read_limits(sql).items()
-    return [limits.describe(target_id) for target_id, limits in rules if not limits.is_off]
+    return [limits.describe(*_find_names(sql, id)) for id, limits in rules if not limits.is_off]
+
+
+def _find_names(sql: sqlite3.Connection, target_id: int) -> tuple[str | None, str | None]:
+    """Return the names of a target's guild and channel."""
+    guild_id, channel_id = _find_target(sql, target_id) or (None, None)
+    query = (
+        "SELECT (SELECT name FROM guilds WHERE id = ?), (SELECT name FROM channels WHERE id = ?)"
+    )
+    return sql.execute(query, [guild_id, channel_id]).fetchone()
 
 
 def _read_limits(sql: sqlite3.Connection) -> dict[int, RetentionLimits]:

@@ -6,6 +6,7 @@ import msgspec
 import pytest
 
 from hearth.actions.imports.convert_structure import find_conflicting_ids
+from hearth.actions.moderation.retention.enforcement import advance_clocks
 from hearth.actions.moderation.undo.expiry import erase_expired
 from hearth.actions.operator.expiry_alerts import update_expiry_alerts
 from hearth.actions.operator.stamps import watch_stamps
@@ -203,6 +204,24 @@ async def test_an_alert_stays_until_the_deletion(app: AppHarness, cause: str) ->
         assert "2027-01-18 08:16 UTC. Messages: 1." in (await alerts(app))["retention"]
         await run_for(app, days)
     assert (await texts(app), await alerts(app)) == ([], {})
+
+
+async def test_the_alert_and_the_page_give_the_same_start(app: AppHarness) -> None:
+    await set_rule(app, 0, message_days=1)
+    for _ in range(3):
+        await alerts(app)
+        app.clock.seconds += 280
+        await app.run_job(advance_clocks)
+    app.clock.seconds += 280
+    (rule,) = (await operate(app, "get_server_retention")).rules
+    assert f"{rule.starts_at[:16].replace('T', ' ')} UTC" in (await alerts(app))["retention"]
+
+
+async def test_the_alert_names_communities_and_channels(app: AppHarness) -> None:
+    await set_rule(app, TEXT, message_days=1)
+    (rule,) = await app.leader.metadata.guild_retention_rules(GUILD)
+    await app.leader.write([msgspec.structs.replace(rule, author_id=None)])  # As after a restore.
+    assert "The rule of #text in “Den” deletes" in (await alerts(app))["retention"]
 
 
 async def test_a_shorter_undo_period_waits_a_day(app: AppHarness) -> None:

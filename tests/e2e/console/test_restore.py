@@ -141,6 +141,11 @@ async def test_an_owner_restores_a_lost_server(
         await expect(page.get_by_text("The replaced data is kept")).to_be_hidden(timeout=TASK_MS)
         await expect(result).to_have_text(re.compile(r"^The replaced data was deleted [^.]*\.$"))
         await expect(result).to_be_focused()
+        await page.get_by_role("link", name="Overview").click()
+        await owner.press("Confirm this server's data")
+        await owner.confirm("Confirm")
+        await owner.sees("This server now counts as the original.")
+        await expect(page.get_by_text("its original may still be in use")).to_be_hidden()
         await page.get_by_role("link", name="Operator log").click()
         await owner.sees(f"Replace all data by the backup {first['backup']} (by account ")
         assert owner.inspector.faults == []

@@ -79,8 +79,13 @@ async def test_a_rule_a_report_and_an_appeal(
     await button(bob.page, "Send appeal").click()
     await expect(page.get_by_text("1 appeal is waiting.")).to_be_visible()
     await button(page, "Review").click()
+    code = (await owner.post(f"/channels/{general}/invites", {})).body["code"]
+    await page.get_by_label("Response (optional)").fill(f"Come back: {server.url}/invite/{code}")
     await button(page, "Accept and unban").click()
     await expect(bob.page.get_by_text("Your ban from Den was lifted")).to_be_visible()
+    await expect(bob.page.get_by_role("link", name=code)).to_be_visible()
+    await button(bob.page, "Open the invite").click()
+    await expect(bob.page).to_have_url(f"{server.url}/invite/{code}")
     # The browser logs each rejection, such as those of the pattern and of the message.
     logged = [item for item in (*ann.faults, *bob.faults) if "status of 400" not in item]
     assert logged == inspector.faults == []

@@ -8,7 +8,7 @@ import pytest
 from hearth.store.backups.retention_rules import loosen_rules, restart_rules
 from tests.support.paths import GOLDEN_SCHEMAS
 
-RULE = "The rule of channel 1002 deletes messages after 30 days, files after {} days."
+RULE = "The rule of #general in “Gärten 🌱” deletes messages after 30 days, files after {} days."
 EDIT = "UPDATE retention_rules SET limits = json_set(limits, '$.message_days', 1, '$.file_days', 9)"
 
 

@@ -25,8 +25,6 @@ INSTEAD = {
 """The console's operations for commands whose own function names none of them."""
 
 TERMINAL = {
-    "confirm-clock": "vouches for the system time, which must be checked on the machine",
-    "confirm-data": "chooses between two copies, whose consoles look alike",
     "confirm-removals": "vouches for the group map, which must be checked in the config file",
     "user token": "prints a token",
     "bot token": "prints a token",

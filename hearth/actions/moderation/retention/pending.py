@@ -34,7 +34,8 @@ async def find_wait_ms(runtime: Runtime, guild_id: int) -> int | None:
         await runtime.metadata.next_retention_deadline(guild_id, clock.now_ms()),
         (await import_deadlines(runtime)).get(guild_id),
     )
-    waits = [rule.wait_ms for rule in rules if rule.is_waiting]
+    wall_ms = runtime.wall_ms()
+    waits = [rule.starts_at_ms(wall_ms) - wall_ms for rule in rules if rule.is_waiting]
     return min([*waits, *map(clock.wait_ms, filter(None, deadlines))], default=None)
 
 

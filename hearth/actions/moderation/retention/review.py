@@ -53,7 +53,7 @@ async def announce_retention_rules(scope: GuildScope) -> None:
         return
     counts = await count_pending(runtime, [guild.id])
     text = get_translations(guild.preferred_locale).retention_alert.format(
-        time=f"<t:{(runtime.wall_ms() + min(rule.wait_ms for rule in rules)) // 1000}:f>",
+        time=f"<t:{min(rule.starts_at_ms(runtime.wall_ms()) for rule in rules) // 1000}:f>",
         messages=f"{counts.messages}{'+' * counts.partial}",
         files=f"{counts.files}{'+' * counts.partial}",
         entries=counts.audit_log_entries,

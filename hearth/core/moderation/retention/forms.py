@@ -76,5 +76,5 @@ def retention_rule_object(rule: RetentionRule, wall_ms: int) -> RetentionRuleObj
     return RetentionRuleObject(
         **asdict(rule.limits),
         level="channel" if rule.channel_id else "guild" if rule.guild_id else "server",
-        starts_at=timestamp(wall_ms + rule.wait_ms) if rule.is_waiting else None,
+        starts_at=timestamp(rule.starts_at_ms(wall_ms)) if rule.is_waiting else None,
     )

@@ -7,7 +7,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.core.guilds.channels import Channel
-from hearth.core.ids import first_id
+from hearth.core.ids import created_ms, first_id
 from hearth.core.patch import FieldChange, diff_fields
 
 DAY_MS = 86_400_000
@@ -37,6 +37,10 @@ def channel_target(channel_id: int) -> int:
     return -channel_id
 
 
+_MAX_CLOCK_AGE_MS = 600_000
+"""A running server updates a rule's clock more often. An older one means downtime."""
+
+
 class RetentionLimits(Struct, frozen=True, kw_only=True):
     """Maximum ages in days. Null means forever."""
 
@@ -57,9 +61,11 @@ class RetentionLimits(Struct, frozen=True, kw_only=True):
         """Return the limits without options that have no effect."""
         return RetentionLimits(exempt=self.exempt) if self.is_off else self
 
-    def describe(self, target_id: int) -> str:
-        """Return a sentence for the operator."""
-        target = f"channel {-target_id}" if target_id < 0 else f"community {target_id}"
+    def describe(self, guild_name: str | None, channel_name: str | None = None) -> str:
+        """Return a sentence for the operator. The server's rule has neither name."""
+        target = "the server" if guild_name is None else f"“{guild_name}”"
+        if channel_name is not None:
+            target = f"#{channel_name} in {target}"
         ages = {
             "messages": self.message_days,
             "files": self.file_days,
@@ -68,7 +74,7 @@ class RetentionLimits(Struct, frozen=True, kw_only=True):
         effects = ", ".join(
             f"{name} after {days} day{'s' * (days > 1)}" for name, days in ages.items() if days
         )
-        return f"The rule of {target if target_id else 'the server'} deletes {effects}."
+        return f"The rule of {target} deletes {effects}."
 
 
 def diff_limits(before: RetentionLimits, after: RetentionLimits) -> list[FieldChange]:
@@ -122,6 +128,12 @@ class RetentionRule(Struct, frozen=True, kw_only=True):
     def is_waiting(self) -> bool:
         """Whether stricter limits are in their grace period."""
         return self.enforced != self.limits
+
+    def starts_at_ms(self, wall_ms: int) -> int:
+        """Return the earliest end of the grace period, which is the same between its updates."""
+        counted_at_ms = max(self.clock_ms, created_ms(self.revision))
+        is_current = 0 <= wall_ms - counted_at_ms <= _MAX_CLOCK_AGE_MS
+        return (counted_at_ms if is_current else wall_ms) + self.wait_ms
 
     def projected(self, limits: RetentionLimits, at_ms: int) -> "RetentionRule":
         """Return the rule as if it enforced these limits at a given time."""

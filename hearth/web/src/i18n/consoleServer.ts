@@ -49,6 +49,24 @@ export const consoleServer = texts("consoleServer", {
     overview: "Open overview",
     restart: "Restart server",
     guide: "Show steps",
+    compact: "Compact now",
+    confirmData: "Confirm this server's data",
+    confirmClock: "Confirm the time",
+  },
+  confirm: {
+    action: "Confirm",
+    data: {
+      title: "Is this the only server with this data?",
+      text: "You're connected to {host}. Once you confirm, it counts as the original: it deletes old backups as usual, and takes over the checks of single sign-on accounts. Don't confirm a test copy.",
+      sure: "No other copy of this server is running",
+      done: "This server now counts as the original.",
+    },
+    clock: {
+      title: "Is the server's time right?",
+      text: "The server's clock says {time}. Once you confirm, everything that has expired by then is permanently deleted.",
+      sure: "This date and time are right",
+      done: "Ages now count from the server's time.",
+    },
   },
   guide: {
     machine: "These steps require access to the host machine.",

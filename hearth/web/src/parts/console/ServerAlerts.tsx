@@ -7,6 +7,7 @@ import { session } from "../../store/users/session.ts";
 import { IconButton } from "../../ui/Button.tsx";
 import { Icon } from "../../ui/Icon.tsx";
 import { follow } from "../../ui/router.ts";
+import { withLocalTimes } from "./localTimes.ts";
 import styles from "./ServerAlerts.module.css";
 import { takeOverWords } from "./takeOver.ts";
 import { BannerSlot } from "../shell/Banners.tsx";
@@ -58,5 +59,5 @@ export default function ServerAlerts(): JSX.Element {
 
 /** Text with commands between backticks. */
 function Sentences(props: { text: string }): JSX.Element {
-  return <For each={props.text.split(/`([^`]+)`/)}>{(part, index) => (index() % 2 ? <code>{part}</code> : part)}</For>;
+  return <For each={withLocalTimes(props.text).split(/`([^`]+)`/)}>{(part, index) => (index() % 2 ? <code>{part}</code> : part)}</For>;
 }

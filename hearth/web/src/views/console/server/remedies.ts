@@ -5,7 +5,7 @@ import type { Finding, ServerState, TaskName } from "./state.ts";
 /** The steps for a problem that needs access to the machine. `manual` is a file of docs/ with its section. */
 export type Guide = { guide: keyof typeof consoleServer.guides; manual: string };
 
-export type Remedy = { words: keyof typeof consoleServer.remedies; when?: (state: ServerState) => boolean } & ({ task: TaskName } | { page: string } | Guide);
+export type Remedy = { words: keyof typeof consoleServer.remedies; when?: (state: ServerState) => boolean } & ({ task: TaskName } | { page: string } | { confirm: "data" | "clock" } | Guide);
 
 const disk: Remedy[] = [
   { words: "storage", page: "storage" },
@@ -32,7 +32,7 @@ const OF_ALERT: Record<string, Remedy[]> = {
   "backup-place": [{ words: "backup", task: "backup" }, backups],
   "backup-gap": [checks, backups],
   "backup-off": [{ words: "setUp", page: "backups" }],
-  "backup-local": [backups, { words: "storage", page: "storage" }],
+  "backup-local": [backups, { words: "storage", page: "storage" }, checks],
   "backup-offsite": [{ words: "setUp", page: "backups" }],
   "certificate": [
     { words: "renew", task: "renew", when: (state) => state.machine.certificate.renews_at !== null },
@@ -46,13 +46,16 @@ const OF_ALERT: Record<string, Remedy[]> = {
   "restore": [],
   "restore-restrictions": [backups],
   "restore-settings": [{ words: "settings", page: "settings" }],
-  "other-copy": [],
+  "other-copy": [{ words: "confirmData", confirm: "data", when: (state) => state.can_confirm_data }],
   "passkey-domain": [{ words: "people", page: "people" }],
   "undo-period": [{ words: "settings", page: "settings" }],
-  "expiry-clock": [{ words: "guide", guide: "clock", manual: "operate/deletion.md#wrong-clocks-and-downtime" }],
+  "expiry-clock": [
+    { words: "confirmClock", confirm: "clock", when: (state) => state.can_confirm_clock },
+    { words: "guide", guide: "clock", manual: "operate/deletion.md#wrong-clocks-and-downtime" },
+  ],
   "orphaned-messages": [{ words: "guide", guide: "orphans", manual: "operate/restore.md#orphaned-messages" }],
   "background-task": [checks, { words: "updates", page: "updates" }],
-  "compaction": [checks],
+  "compaction": [{ words: "compact", task: "compact" }, checks],
   "damage": [checks],
   "damaged-rule": [checks],
   "file-move": [checks],

@@ -60,6 +60,8 @@ export interface ServerState {
   tasks: Partial<Record<TaskName | Step, Task>>;
   rooms: { guild: string | null; channel: string | null; people: number }[];
   search_ready: boolean;
+  can_confirm_data: boolean;
+  can_confirm_clock: boolean;
   machine: {
     started_at: string;
     cluster: boolean;

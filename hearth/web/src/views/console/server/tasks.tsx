@@ -6,6 +6,7 @@ import { common } from "../../../i18n/common.ts";
 import { consoleRestore } from "../../../i18n/consoleRestore.ts";
 import { consoleServer as text } from "../../../i18n/consoleServer.ts";
 import { serverAlerts } from "../../../i18n/serverAlerts.ts";
+import { withLocalTimes } from "../../../parts/console/localTimes.ts";
 import { takeOverWords } from "../../../parts/console/takeOver.ts";
 import type { ServerAlert } from "../../../store/console/serverAlerts.ts";
 import { today, now } from "../../../store/time/clock.ts";
@@ -15,6 +16,7 @@ import { Icon, type IconName } from "../../../ui/Icon.tsx";
 import { navigate } from "../../../ui/router.ts";
 import { attempt } from "../../../ui/toast.tsx";
 import { ask, Buttons, Tag } from "../pieces.tsx";
+import { ConfirmationButton } from "./Confirmation.tsx";
 import { type Guide, hasForm, remediesOf, remediesOfCheck, type Remedy } from "./remedies.ts";
 import styles from "./server.module.css";
 import type { Finding, Server, Step, TaskName } from "./state.ts";
@@ -36,7 +38,7 @@ const withCode = (words: string) => words.split("`").map((part, at) => (at % 2 ?
 /** Sentences of the server, which are English and have commands between backticks. */
 export const Said = (props: { text: string; soft?: boolean }): JSX.Element => (
   <p lang="en" class={styles.said} classList={{ soft: props.soft }}>
-    {withCode(props.text)}
+    {withCode(withLocalTimes(props.text))}
   </p>
 );
 
@@ -150,6 +152,7 @@ export function RemedyButton(props: { server: Server; remedy: Remedy; primary?: 
   const shown = () => {
     const { remedy } = props;
     const words = text.remedies[remedy.words];
+    if ("confirm" in remedy) return <ConfirmationButton server={props.server} subject={remedy.confirm} label={words} primary={props.primary} />;
     return "task" in remedy ? (
       <TaskButton server={props.server} name={remedy.task} primary={props.primary} question={remedy.task === "restart" ? text.restart : undefined}>
         {words}
