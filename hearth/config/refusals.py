@@ -167,6 +167,8 @@ def _corrections(kind: Any, text: str) -> Iterator[tuple[str, str]]:
         yield text.ljust(int(limit[1]), "x"), "It is too short."
     for pattern, replacement, cause in _TEXT_CORRECTIONS:
         yield re.sub(pattern, replacement, text), cause
+    if expected.startswith("an absolute path") and ":/" not in text and "@" not in text:
+        yield f"/{text}", "It is a relative path. Begin it with a slash."
     if scheme := re.search(r"https://", expected) or re.search(r"\w+://", expected):
         yield scheme[0] + re.sub(r"^[\w+]+:/+", "", text), f"Begin it with {scheme[0]}."
     yield text.lower(), "Write it in lowercase."

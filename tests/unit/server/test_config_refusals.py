@@ -49,6 +49,8 @@ CAUSES = {
     f"server.name = '{'a ' * 60}'": "characters. It is too long.",
     "server.name = ['a']": "It is a list.",
     "storage.metadata = 'postgresql+asyncpg://a:b@db/c'": "Begin it with postgresql://.",
+    "backups.place = 'backups/hearth'": "It is a relative path. Begin it with a slash.",
+    "backups.place = './backups'": "It is a relative path. Begin it with a slash.",
     "backups.place = 'sftp://ann:secret@nas/backups'": "password. Remove the password.",
     "backups.public_keys = 'AGE-SECRET-KEY-1ABC'": "This is a private key",
     "voice.turn = ['turn:a?transport=udp', 'stun:a']": "these. Check entry 2.",
