@@ -23,6 +23,7 @@ export const events = texts("events", {
   people: "Interested members",
   nobody: "No one yet.",
   others: { one: "and {count} more", other: "and {count} more" },
+  weekdayRange: "Every week, {first}–{last}",
   rhythms: {
     never: "Doesn't repeat",
     daily: "Every day",
@@ -88,6 +89,7 @@ export const events = texts("events", {
     fortnightly: "Every other {weekday}",
     monthlyDay: "Monthly on day {day}",
     monthlyLastWeekday: "Monthly on the last {weekday}",
+    inZone: "{rhythm} ({zone})",
     nth: {
       1: "Monthly on the first {weekday}",
       2: "Monthly on the second {weekday}",

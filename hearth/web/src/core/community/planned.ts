@@ -1,6 +1,7 @@
 // Scheduled events: their types, and the rules of repetition that the form offers.
 import type { Id, User } from "../api/types.ts";
 import { timeZone } from "../time/time.ts";
+import { wallClock } from "../time/zones.ts";
 
 export const Where = { STAGE: 1, VOICE: 2, ELSEWHERE: 3 } as const;
 export const Status = { SCHEDULED: 1, ACTIVE: 2, COMPLETED: 3, CANCELED: 4 } as const;
@@ -54,34 +55,46 @@ export const RHYTHMS = ["never", "daily", "weekdays", "weekly", "fortnightly", "
 export type Rhythm = (typeof RHYTHMS)[number] | "custom";
 
 const WEEKDAYS = [0, 1, 2, 3, 4];
+const DAY_MS = 86_400_000;
 
-/** Return the number of a day among the same weekdays of its month: 2 for the second Monday. */
-export const nthOf = (day: Date): number => Math.ceil(day.getDate() / 7);
+/** Return the time zone whose days and clock a series follows. A new one gets the reader's. */
+export const zoneOf = (rule: Rule | null | undefined): string => (rule ? (rule.time_zone ?? "UTC") : timeZone());
+
+/** Return the number of a `wallClock` day among the same weekdays of its month: 2 for the second Monday. */
+export const nthOf = (day: Date) => Math.ceil(day.getUTCDate() / 7) as 1 | 2 | 3 | 4 | 5;
+
+/** Return by how many days the reader's calendar is ahead of that of a series in `zone`, around its date `next`. */
+export function dayShift(zone: string, start: Date, next = start): number {
+  const aheadMs = wallClock(timeZone(), next.getTime()).getTime() - wallClock(zone, next.getTime()).getTime();
+  return Math.floor(((wallClock(zone, start.getTime()).getTime() % DAY_MS) + aheadMs) / DAY_MS);
+}
 
 /** Return whether a series with this rhythm can begin at `start`. */
-export function canStartOn(rhythm: Rhythm, start: Date): boolean {
-  const daysLeft = new Date(start.getFullYear(), start.getMonth() + 1, 0).getDate() - start.getDate();
+export function canStartOn(rhythm: Rhythm, start: Date, zone = timeZone()): boolean {
+  const date = wallClock(zone, start.getTime());
+  const daysLeft = new Date(date.getUTCFullYear(), date.getUTCMonth() + 1, 0).getDate() - date.getUTCDate();
   if (rhythm === "monthlyLastWeekday") return daysLeft < 7;
   return rhythm !== "monthlyLastDay" || daysLeft === 0;
 }
 
-/** Return the rule of a series that begins at `start`, in the reader's time zone. */
-export function ruleOf(rhythm: (typeof RHYTHMS)[number], start: Date, end: Date | null): Rule | null {
+/** Return the rule of a series that begins at `start`, and follows the days and the clock of `zone`. */
+export function ruleOf(rhythm: (typeof RHYTHMS)[number], start: Date, end: Date | null, zone = timeZone()): Rule | null {
+  const date = wallClock(zone, start.getTime());
   // Rules count from Monday.
-  const day = (start.getDay() + 6) % 7;
+  const day = (date.getUTCDay() + 6) % 7;
   const days = {
     never: null,
     daily: { frequency: Frequency.DAILY },
     weekdays: { frequency: Frequency.DAILY, by_weekday: WEEKDAYS },
     weekly: { frequency: Frequency.WEEKLY, by_weekday: [day] },
     fortnightly: { frequency: Frequency.WEEKLY, interval: 2, by_weekday: [day] },
-    monthlyWeekday: { frequency: Frequency.MONTHLY, by_n_weekday: [{ n: nthOf(start), day }] },
-    monthlyDay: { frequency: Frequency.MONTHLY, by_month_day: [start.getDate()] },
+    monthlyWeekday: { frequency: Frequency.MONTHLY, by_n_weekday: [{ n: nthOf(date), day }] },
+    monthlyDay: { frequency: Frequency.MONTHLY, by_month_day: [date.getUTCDate()] },
     monthlyLastWeekday: { frequency: Frequency.MONTHLY, by_n_weekday: [{ n: -1, day }] },
     monthlyLastDay: { frequency: Frequency.MONTHLY, by_month_day: [-1] },
-    yearly: { frequency: Frequency.YEARLY, by_month: [start.getMonth() + 1], by_month_day: [start.getDate()] },
+    yearly: { frequency: Frequency.YEARLY, by_month: [date.getUTCMonth() + 1], by_month_day: [date.getUTCDate()] },
   }[rhythm];
-  return days && { ...days, start: start.toISOString(), end: end?.toISOString() ?? null, time_zone: timeZone() };
+  return days && { ...days, start: start.toISOString(), end: end?.toISOString() ?? null, time_zone: zone };
 }
 
 /** Return the rhythm that a rule has. */

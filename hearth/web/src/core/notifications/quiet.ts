@@ -1,4 +1,5 @@
 // Quiet hours, as the server reads them too.
+import { wallClock } from "../time/zones.ts";
 
 /** A period that begins on these days; 0 is Monday. If `end` is not after `start`, it ends on the next day. */
 export interface QuietHours {
@@ -20,14 +21,6 @@ export function isQuiet(hours: QuietHours[], timeZone: string, wallMs: number): 
 
 /** Return the day of the week and the time as "22:00". Unknown time zones count as UTC. */
 function localTime(timeZone: string, wallMs: number): [day: number, clock: string] {
-  const options = { year: "numeric", month: "numeric", day: "numeric", hour: "2-digit", minute: "2-digit", hourCycle: "h23" } as const;
-  let format: Intl.DateTimeFormat;
-  try {
-    format = new Intl.DateTimeFormat("en", { ...options, timeZone });
-  } catch {
-    format = new Intl.DateTimeFormat("en", { ...options, timeZone: "UTC" });
-  }
-  const parts = Object.fromEntries(format.formatToParts(wallMs).map((part) => [part.type, part.value]));
-  const date = new Date(Date.UTC(Number(parts.year), Number(parts.month) - 1, Number(parts.day)));
-  return [(date.getUTCDay() + 6) % 7, `${parts.hour}:${parts.minute}`];
+  const date = wallClock(timeZone, wallMs);
+  return [(date.getUTCDay() + 6) % 7, date.toISOString().slice(11, 16)];
 }

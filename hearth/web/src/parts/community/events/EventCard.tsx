@@ -3,7 +3,7 @@ import { createSignal, type JSX, Show } from "solid-js";
 import { createInvite } from "../../../actions/guilds/guilds.ts";
 import { attend, changeEvent, deleteEvent } from "../../../actions/community/planned.ts";
 import { join } from "../../../actions/voice/voice.ts";
-import { coverUrl, type Planned, rhythmOf, Status } from "../../../core/community/planned.ts";
+import { coverUrl, type Planned, Status } from "../../../core/community/planned.ts";
 import { events as text } from "../../../i18n/events.ts";
 import { shell } from "../../../i18n/shell.ts";
 import { channels, channelTree, isWritten, may } from "../../../store/guilds/channels.ts";
@@ -17,6 +17,7 @@ import { attempt } from "../../../ui/toast.tsx";
 import { confirm } from "../../shell/dialogs.ts";
 import { Markdown } from "../../messages/markup/Markdown.tsx";
 import styles from "./Events.module.css";
+import { describeRule } from "./rhythms.ts";
 import { answer, iconOf, mayChange, placeOf, whenOf } from "./words.ts";
 
 const WEEK_S = 604_800;
@@ -64,7 +65,7 @@ export function EventCard(props: { event: Planned; whole: boolean; reload: () =>
           <span class={styles.live}>{shell.channels.live}</span>
         </Show>
         <time datetime={event.scheduled_start_time}>{whenOf(event)}</time>
-        <Show when={event.recurrence_rule}>{(rule) => <span class="soft">{text.rhythms[rhythmOf(rule())]}</span>}</Show>
+        <Show when={event.recurrence_rule}>{(rule) => <span class="soft">{describeRule(rule(), new Date(event.scheduled_start_time))}</span>}</Show>
       </p>
       <h3 dir="auto">{event.name}</h3>
       <Show when={event.description}>{(about) => <Markdown text={about()} guildId={event.guild_id} class={props.whole ? undefined : styles.brief} />}</Show>

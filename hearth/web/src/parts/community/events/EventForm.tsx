@@ -3,12 +3,11 @@ import { createEffect, createSignal, type JSX, on, Show } from "solid-js";
 import { createStore } from "solid-js/store";
 import { changeEvent, createEvent } from "../../../actions/community/planned.ts";
 import { changedFields } from "../../../core/api/edits.ts";
-import { canStartOn, coverUrl, nthOf, type Planned, RHYTHMS, type Rhythm, rhythmOf, ruleOf, Status, Where } from "../../../core/community/planned.ts";
+import { canStartOn, coverUrl, type Planned, RHYTHMS, type Rhythm, rhythmOf, ruleOf, Status, Where, zoneOf } from "../../../core/community/planned.ts";
 import { fieldTime } from "../../../core/time/fields.ts";
 import { Refusal, reasonOf } from "../../../core/api/refusal.ts";
 import { addFieldWords } from "../../../core/api/refusals.ts";
 import { ChannelType, type Id } from "../../../core/api/types.ts";
-import { formatter } from "../../../core/time/time.ts";
 import { serverNow } from "../../../core/time/serverClock.ts";
 import { dialogs } from "../../../i18n/dialogs.ts";
 import { events } from "../../../i18n/events.ts";
@@ -20,6 +19,7 @@ import { EditorField } from "../../messages/editor/EditorField.tsx";
 import { ImagePicker } from "../../messages/media/ImagePicker.tsx";
 import pair from "../../shell/Pair.module.css";
 import styles from "./Events.module.css";
+import { describeRhythm } from "./rhythms.ts";
 import { mayHost } from "./words.ts";
 import { EndField, SeriesEndField, StartField } from "./TimeFields.tsx";
 
@@ -35,6 +35,7 @@ const FIELDS = /^(name|scheduled_\w+|entity_metadata|recurrence_rule)/;
 export function EventForm(props: { guildId: Id; event?: Planned; onSaved: () => void; onClose: () => void }): JSX.Element {
   const { guildId, event } = props;
   const running = event?.status === Status.ACTIVE;
+  const zone = zoneOf(event?.recurrence_rule);
   const rooms = (where: number) => channelTree(guildId).flatMap((branch) => branch.channels).filter((one) => one.type === TYPES[where] && !one.temporary && mayHost(guildId, where, one));
   const places = [Where.VOICE, Where.STAGE, Where.ELSEWHERE].filter((where) => where === Where.ELSEWHERE || rooms(where).length);
   const first = {
@@ -70,12 +71,14 @@ export function EventForm(props: { guildId: Id; event?: Planned; onSaved: () => 
     const start = new Date(form.start);
     const moved = !event || form.start !== first.start;
     const ruled = moved || form.rhythm !== first.rhythm;
-    const end = form.until ? new Date(`${form.until}T23:59:59`) : null;
+    // An untouched last day still ends at the midnight of whoever chose it.
+    const last = form.until === first.until ? event?.recurrence_rule?.end : form.until && `${form.until}T23:59:59`;
+    const end = last ? new Date(last) : null;
     return {
       ...(moved && { scheduled_start_time: start.toISOString() }),
       ...((moved || form.end !== first.end) && { scheduled_end_time: form.end ? new Date(form.end).toISOString() : null }),
       ...(form.until !== first.until && event?.recurrence_rule && { recurrence_rule: { ...event.recurrence_rule, end } }),
-      ...(ruled && form.rhythm !== "custom" && { recurrence_rule: ruleOf(form.rhythm, start, end) }),
+      ...(ruled && form.rhythm !== "custom" && { recurrence_rule: ruleOf(form.rhythm, start, end, zone) }),
     };
   };
   const save = async () => {
@@ -93,14 +96,6 @@ export function EventForm(props: { guildId: Id; event?: Planned; onSaved: () => 
       setFailure(error);
       setBusy(false);
     }
-  };
-  const rhythmName = (rhythm: Rhythm) => {
-    const start = new Date(form.start);
-    const weekday = formatter({ weekday: "long" }).format(start);
-    if (rhythm === "monthlyWeekday") return text.nth[nthOf(start) as 1]({ weekday });
-    if (rhythm === "monthlyLastWeekday") return text.monthlyLastWeekday({ weekday });
-    if (rhythm === "monthlyDay") return text.monthlyDay({ day: start.getDate() });
-    return rhythm === "weekly" || rhythm === "fortnightly" ? text[rhythm]({ weekday }) : events.rhythms[rhythm];
   };
   const rhythms: Rhythm[] = first.rhythm === "custom" ? ["custom", ...RHYTHMS] : [...RHYTHMS];
   return (
@@ -132,7 +127,7 @@ export function EventForm(props: { guildId: Id; event?: Planned; onSaved: () => 
       <StartField disabled={running} value={form.start} error={fault("scheduled_start")} onInput={moveStart} />
       <EndField required={elsewhere()} start={form.start} value={form.end} error={fault("scheduled_end")} onInput={(end) => set("end", end)} />
       <div class={`${pair.pair} ${styles.times}`}>
-        <SelectField label={text.repeat} value={form.rhythm} options={rhythms.filter((one) => one === form.rhythm || canStartOn(one, new Date(form.start))).map((one) => [one, rhythmName(one)])} error={fault("recurrence_rule")} onChange={(input) => set("rhythm", input.currentTarget.value as Rhythm)} />
+        <SelectField label={text.repeat} value={form.rhythm} options={rhythms.filter((one) => one === form.rhythm || canStartOn(one, new Date(form.start), zone)).map((one) => [one, describeRhythm(one, new Date(form.start), zone)])} error={fault("recurrence_rule")} onChange={(input) => set("rhythm", input.currentTarget.value as Rhythm)} />
         <Show when={form.rhythm !== "never" && form.rhythm !== "custom"}>
           <SeriesEndField start={form.start} value={form.until} onInput={(until) => set("until", until)} />
         </Show>
