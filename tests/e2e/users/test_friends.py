@@ -183,3 +183,24 @@ async def test_a_read_only_dm_says_why_and_offers_the_next_step(
     await bob.put(f"/users/@me/relationships/{ann_id}", {})
     await expect(composer).to_be_visible()
     assert eye.faults == ann.faults == []
+
+
+async def test_a_friend_request_by_name_reports_what_it_did(
+    server: Server, browser: Browser
+) -> None:
+    page = (await WebUser.open(browser, server, "ann")).page
+
+    async def add(name: str, result: str) -> None:
+        await page.get_by_label("Add a friend by username").fill(name)
+        await page.keyboard.press("Enter")
+        await expect(page.get_by_text(result)).to_be_visible()
+
+    cat = server.create_user("cat")
+    await cat.post("/users/@me/relationships", {"username": "ann"})
+    await cat.close()
+    await page.get_by_role("main").get_by_text("Pending").click()
+    await expect(page.get_by_text("Incoming friend request")).to_be_visible()
+    await add("cat", "You're now friends.")
+    await add(" @Bob", "Friend request sent.")
+    await expect(page.get_by_text("Outgoing friend request")).to_be_visible()
+    await add("bob", "You've already sent them a friend request.")

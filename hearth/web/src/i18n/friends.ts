@@ -13,6 +13,8 @@ export const friends = texts("friends", {
   example: "username",
   send: "Send request",
   sent: "Friend request sent.",
+  alreadySent: "You've already sent them a friend request.",
+  accepted: "You're now friends.",
   show: "Show",
   all: "All",
   online: "Online",

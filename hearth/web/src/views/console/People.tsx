@@ -2,6 +2,7 @@
 import { createSignal, type JSX, Show } from "solid-js";
 import { consoleCall } from "../../actions/console/console.ts";
 import { loadWaysIn } from "../../actions/users/signIn.ts";
+import { normalUsername } from "../../core/users/account.ts";
 import { consoleFrame } from "../../i18n/console.ts";
 import { consolePeople as text } from "../../i18n/consolePeople.ts";
 import { me } from "../../store/users/session.ts";
@@ -90,10 +91,10 @@ function PeopleList(): JSX.Element {
 
 function NewPerson(props: { onMade: (made: { username: string; link: string }) => void; onClose: () => void }): JSX.Element {
   const [name, setName] = createSignal("");
-  const run = async () => props.onMade(await consoleCall("create_person", { username: name().trim().toLowerCase() }));
+  const run = async () => props.onMade(await consoleCall("create_person", { username: normalUsername(name()) }));
   return (
     <FormDialog title={text.create.title} intro={text.create.intro} action={text.create.action} waiting={!name()} run={run} onClose={props.onClose}>
-      <TextField label={text.username} hint={text.create.hint} pattern="\s*[A-Za-z0-9._]{2,32}\s*" autocomplete="off" autocapitalize="none" spellcheck={false} onInput={(event) => setName(event.currentTarget.value)} />
+      <TextField label={text.username} hint={text.create.hint} pattern="\s*@?[A-Za-z0-9._]{2,32}\s*" autocomplete="off" autocapitalize="none" spellcheck={false} onInput={(event) => setName(event.currentTarget.value)} />
     </FormDialog>
   );
 }

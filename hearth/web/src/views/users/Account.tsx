@@ -3,6 +3,7 @@ import { createSignal, type JSX, Show, Suspense } from "solid-js";
 import { changeAccount, type Profile } from "../../actions/users/session.ts";
 import { loadWaysIn } from "../../actions/users/signIn.ts";
 import { Refusal, reasonOf } from "../../core/api/refusal.ts";
+import { normalUsername } from "../../core/users/account.ts";
 import { profile } from "../../i18n/profile.ts";
 import { settings } from "../../i18n/settings.ts";
 import { signIn } from "../../i18n/signIn.ts";
@@ -46,6 +47,7 @@ function useSaving(): [(change: Profile, done: string) => Promise<boolean>, () =
 export function Account(): JSX.Element {
   const text = settings.account;
   const username = draftOf("account.username", () => me().username);
+  const isRenamed = () => normalUsername(username()) !== me().username;
   const password = createProof();
   const [save, errors] = useSaving();
   const submit = async () => {
@@ -69,11 +71,11 @@ export function Account(): JSX.Element {
           <Button onClick={() => navigate("/settings/profile")}>{profile.edit}</Button>
         </div>
         <TextField label={text.username} hint={text.usernameHint} autocapitalize="none" spellcheck={false} maxlength="32" error={errors().username} value={username()} onInput={(event) => username.set(event.currentTarget.value)} />
-        <Show when={username.changed()}>
+        <Show when={isRenamed()}>
           <ProofField proof={password} hint={text.passwordHint} error={errors().password} />
         </Show>
         <div>
-          <Button type="submit" kind="primary" disabled={!username.changed()}>
+          <Button type="submit" kind="primary" disabled={!isRenamed()}>
             {settings.save}
           </Button>
         </div>

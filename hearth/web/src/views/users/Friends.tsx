@@ -3,12 +3,13 @@ import { createMemo, createSignal, type JSX, Show } from "solid-js";
 import { addFriendByName, befriend, openDm, unfriend } from "../../actions/users/social.ts";
 import { reasonOf } from "../../core/api/refusal.ts";
 import { type Relationship, RelationshipType } from "../../core/api/types.ts";
+import { normalUsername } from "../../core/users/account.ts";
 import { friends as text } from "../../i18n/friends.ts";
 import { shell } from "../../i18n/shell.ts";
 import { guildList, nameIn } from "../../store/guilds/guilds.ts";
 import { relationships } from "../../store/users/relationships.ts";
 import { session } from "../../store/users/session.ts";
-import { statusOf } from "../../store/users/users.ts";
+import { statusOf, users } from "../../store/users/users.ts";
 import { canCreateGuilds } from "../../store/guilds/creation.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
 import { holdButton } from "../../ui/clicks/pending.ts";
@@ -50,9 +51,13 @@ export default function Friends(): JSX.Element {
   const add = async () => {
     setError("");
     try {
+      const username = normalUsername(name());
+      const before = Object.values(relationships).find((one) => users[one.id]?.username === username)?.type;
+      if (before === RelationshipType.OUTGOING) return void setError(text.alreadySent);
       await addFriendByName(name().trim());
       setName("");
-      say(text.sent);
+      // A request to somebody who has sent one accepts theirs.
+      say(before === RelationshipType.INCOMING ? text.accepted : text.sent);
     } catch (failure) {
       setError(reasonOf(failure));
     }
