@@ -15,21 +15,30 @@ from hearth.commands.interrupts import interrupt_on_signals
 from hearth.commands.lazy import LazyCommands
 
 _COMMANDS = {
-    "admin": "admin.all:admin",
-    "backups": "backups:backups",
-    "bot": "bot.cli:bot",
-    "cluster": "cluster:cluster",
-    "doctor": "doctor.cli:doctor",
-    "files": "transfer.files:files",
-    "health": "health:health",
-    "messages": "transfer.messages:messages",
-    "move": "transfer.move:move",
-    "proxy": "proxy:proxy",
-    "rollback": "upgrades.rollback:rollback",
-    "serve": "serve:serve",
-    "upgrade": "upgrades.upgrade:upgrade",
-    "upgrade-notes": "upgrades.notes:upgrade_notes",
+    "admin": ("admin.all:admin", "Manage users, guilds, bots and data."),
+    "backups": ("backups:backups", "Make, test and restore backups."),
+    "bot": ("bot.cli:bot", "Run ready-made Discord bots."),
+    "cluster": ("cluster:cluster", "Show a cluster's nodes."),
+    "doctor": ("doctor.cli:doctor", "Diagnose the server."),
+    "files": ("transfer.files:files", "Move files to a bucket, or back."),
+    "health": ("health:health", "Check that the server responds."),
+    "messages": ("transfer.messages:messages", "Move messages to Cassandra, or back."),
+    "move": ("transfer.move:move", "Move all data to other backends."),
+    "proxy": ("proxy:proxy", "Print a reverse proxy configuration."),
+    "rollback": ("upgrades.rollback:rollback", "Undo the last upgrade."),
+    "serve": ("serve:serve", "Run the server."),
+    "upgrade": ("upgrades.upgrade:upgrade", "Install a new executable."),
+    "upgrade-notes": ("upgrades.notes:upgrade_notes", "Print the upgrade notes for your data."),
 }
+"""Each command's path, and its line in `hearth --help`."""
+
+
+class _MainGroup(click.Group):
+    """Lists the commands without importing them, which would take ten times as long."""
+
+    def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        with formatter.section("Commands"):
+            formatter.write_dl([(name, summary) for name, (_, summary) in _COMMANDS.items()])
 
 
 def _print_version(context: click.Context, _: click.Parameter, is_requested: bool) -> None:
@@ -46,7 +55,9 @@ def _print_version(context: click.Context, _: click.Parameter, is_requested: boo
     context.exit()
 
 
-@click.group(commands=LazyCommands(_COMMANDS))
+@click.group(
+    cls=_MainGroup, commands=LazyCommands({name: path for name, (path, _) in _COMMANDS.items()})
+)
 @click.option(
     "--version",
     is_flag=True,

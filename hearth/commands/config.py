@@ -20,7 +20,6 @@ from hearth.config.derived import ConfigValues
 from hearth.config.load import apply_setup_choice, build_config, read_values
 from hearth.config.normalize import Warn
 from hearth.config.sections import ConfigSource
-from hearth.store.data_directory import has_data
 from hearth.util.containers import container_networks, in_container
 from hearth.util.tcp_ports import ALLOW_LOW_PORTS
 
@@ -69,6 +68,8 @@ def require_data(config: Config) -> None:
 
     Cluster nodes are exempt, because the data may be on another node.
     """
+    from hearth.store.data_directory import has_data  # A health check that succeeds needs none.
+
     data = config.server.data
     if config.cluster.address is not None:
         return

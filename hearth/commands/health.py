@@ -24,13 +24,13 @@ from hearth.net.admin_client import send_admin_request
 def health(config: Path | None, data: str | None, timeout: int) -> None:
     """Exit with 0 if the server is running and responsive, and with 1 otherwise."""
     settings = load_config(config, data)
-    require_data(settings)
     socket_path = settings.server.data / "admin.sock"
     try:
         response = send_admin_request(socket_path, {"operation": "report_health"}, timeout)
     except TimeoutError:
         raise click.ClickException(f"The server did not respond within {timeout} s.") from None
     except OSError as error:
+        require_data(settings)
         reason = error.strerror or error
         raise click.ClickException(f"Cannot reach a server at {socket_path}: {reason}.") from None
     if "error" in response:

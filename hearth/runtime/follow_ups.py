@@ -13,9 +13,8 @@ from hearth.core.batches import batched
 from hearth.core.encryption import unseal
 from hearth.core.errors import INVALID_FORM, UNKNOWN_GUILD, ApiError
 from hearth.core.operations import OPERATIONS, SYSTEM
-from hearth.core.operator.stamps import UNCONFIRMED_REASON
 from hearth.core.outbox import BATCH_PARAM, OutboxEntry, SealedBody
-from hearth.core.ports.errors import StorageError, failure_reason
+from hearth.core.ports.errors import UNCONFIRMED_REASON, StorageError, failure_reason
 from hearth.core.retry import backoff_s
 from hearth.runtime.dispatch import dispatch_operation
 from hearth.runtime.outbox import Step

@@ -27,8 +27,6 @@ BUCKET_STAMPS, KEYSPACE_STAMPS, BACKUP_STAMPS = "bucket", "keyspace", "backups"
 HARMLESS_KINDS = ADDITIONS | {EntryKind.MARK, EntryKind.PIN}
 """The changes that overwrite nothing. Unconfirmed data makes no others in a keyspace."""
 
-UNCONFIRMED_REASON = "data unconfirmed"
-
 StampHistory = Mapping[int, int]
 """The term of each known stamp, or 0 until the store has accepted it."""
 

@@ -3,8 +3,9 @@
 from typing import Self
 
 from hearth.core.errors import STORAGE_FULL, ApiError
-from hearth.core.operator.stamps import UNCONFIRMED_REASON
 from hearth.core.retry import FailureKind
+
+UNCONFIRMED_REASON = "data unconfirmed"
 
 OUTAGE_REASONS = "database away", "messages away", "broker away"
 """Why a server is not ready while PostgreSQL, Cassandra or a cluster's broker is down."""

@@ -6,13 +6,12 @@ from collections.abc import Iterable
 from hearth.core.errors import STORAGE_FULL, ApiError
 from hearth.core.ids import MAX_ID
 from hearth.core.operator.stamps import (
-    UNCONFIRMED_REASON,
     DataLocation,
     DataStatus,
     Standing,
     get_status,
 )
-from hearth.core.ports.errors import OutdatedDataError, StorageError
+from hearth.core.ports.errors import UNCONFIRMED_REASON, OutdatedDataError, StorageError
 from hearth.runtime.metadata import MetadataStore
 from hearth.runtime.stamps import StampLedger, StoreGuard
 

@@ -58,3 +58,27 @@ def test_modules_that_load_on_demand_declare_no_operations() -> None:
     for name in ON_DEMAND:
         import_module(name)
     assert {operation.handler.__module__ for operation in OPERATIONS.values()}.isdisjoint(ON_DEMAND)
+
+
+def run_and_list_imports(*words: object) -> tuple[str, str]:
+    """Return the output of a command, and the report of what it has imported."""
+    command = [sys.executable, "-X", "importtime", "-m", "hearth", *map(str, words)]
+    result = subprocess.run(command, capture_output=True, text=True, check=True)
+    return result.stdout, result.stderr
+
+
+def test_the_list_of_commands_imports_none_of_them() -> None:
+    output, imports = run_and_list_imports("--help")
+    assert "upgrade-notes" in output
+    assert "click" in imports
+    assert "hearth.config" not in imports
+
+
+def test_a_health_check_imports_no_store(tmp_path: Path) -> None:
+    server = Server(tmp_path / "data").start()
+    try:
+        output, imports = run_and_list_imports("health", "--data", server.data)
+    finally:
+        server.stop()
+    assert "is running" in output
+    assert "hearth.store" not in imports
