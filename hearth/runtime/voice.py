@@ -177,9 +177,29 @@ def _update_channel(
         if current.status is not None:
             events.append(VoiceChannelStatusUpdate(channel_id, None))
     stage = snapshot.stages.get(channel_id)
-    if stage is not None:
+    if stage is not None and not _awaits_return(runtime, aggregate, stage):
         delete.append(stage)
         events.append(StageInstanceDelete(stage))
+
+
+def _awaits_return(runtime: Runtime, aggregate: Aggregate, stage: StageInstance) -> bool:
+    assert aggregate.snapshot is not None
+    if stage.channel_id not in aggregate.snapshot.channels:
+        return False
+    return runtime.voice.departures.keeps_stage_open(stage.id, runtime.clock.now())
+
+
+def close_stage_if_abandoned(
+    runtime: Runtime, aggregate: Aggregate, stage: StageInstance, last_user_id: int
+) -> None:
+    """Close a stage that is empty, unless it still waits for a user whose connection was lost."""
+    assert aggregate.snapshot is not None
+    states = aggregate.snapshot.voice_states.values()
+    is_occupied = any(state.channel_id == stage.channel_id for state in states)
+    if is_occupied or _awaits_return(runtime, aggregate, stage):
+        return
+    runtime.publish(aggregate, delete=[stage], events=[StageInstanceDelete(stage)])
+    _announce_stage_end(runtime, aggregate, stage, last_user_id)
 
 
 def _announce_stage_changes(
@@ -199,16 +219,24 @@ def _announce_stage_changes(
                     runtime, aggregate, after.channel_id, after.user_id, MessageType.STAGE_SPEAKER
                 )
     for stage in deleted:
-        if isinstance(stage, StageInstance) and stage.channel_id in snapshot.channels:
+        if isinstance(stage, StageInstance):
             last = next(
                 before.user_id
                 for before, _ in reversed(changes)
                 if before is not None and before.channel_id == stage.channel_id
             )
-            if last in snapshot.members:
-                _write_system_message(
-                    runtime, aggregate, stage.channel_id, last, MessageType.STAGE_END, stage.topic
-                )
+            _announce_stage_end(runtime, aggregate, stage, last)
+
+
+def _announce_stage_end(
+    runtime: Runtime, aggregate: Aggregate, stage: StageInstance, user_id: int
+) -> None:
+    snapshot = aggregate.snapshot
+    assert snapshot is not None
+    if stage.channel_id in snapshot.channels and user_id in snapshot.members:
+        _write_system_message(
+            runtime, aggregate, stage.channel_id, user_id, MessageType.STAGE_END, stage.topic
+        )
 
 
 def _is_speaker(state: VoiceState) -> bool:

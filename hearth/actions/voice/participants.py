@@ -1,7 +1,9 @@
 """Voice state changes that the server makes on connect, disconnect and restart."""
 
+import asyncio
 import hmac
 from collections.abc import Iterable
+from contextlib import suppress
 from math import inf
 
 from msgspec import Struct
@@ -17,15 +19,25 @@ from hearth.core.errors import (
     ApiError,
 )
 from hearth.core.guilds.models import Snapshot
-from hearth.core.operations import Principal, operation
+from hearth.core.operations import SYSTEM, Principal, operation
 from hearth.core.permissions import P, resolve_permissions
-from hearth.core.voice.models import SavedVoiceStates, VoiceState
+from hearth.core.voice.models import SavedVoiceStates, StageInstance, VoiceState
 from hearth.core.voice.permissions import VoiceTicket, can_stay
 from hearth.core.voice.placement import DeferredCall
 from hearth.core.voice.tokens import is_inherited
+from hearth.core.voice.voice_rooms import RECONNECT_GRACE_S
+from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import Params, Scope
-from hearth.runtime.voice import VoiceStateChange, apply_voice_changes, issue_voice_token
+from hearth.runtime.voice import (
+    VoiceStateChange,
+    apply_voice_changes,
+    close_stage_if_abandoned,
+    issue_voice_token,
+)
+
+STAGE_CHECK_DELAY_S = RECONNECT_GRACE_S + 1.0
+"""When a stage looks whether a lost user has returned. A timer may fire a little early."""
 
 
 class SystemAggregateScope(Scope):
@@ -127,6 +139,32 @@ async def leave_voice(scope: SystemAggregateScope) -> None:
     elif matches(state):
         is_lost = not params.get("hung_up")
         apply_voice_changes(scope.runtime, scope.aggregate, [(state, None)], is_lost=is_lost)
+        if is_lost and (stage := scope.snapshot.stages.get(state.channel_id)):
+            _check_stage_later(scope.runtime, stage, user_id)
+
+
+# On a crash: only state in memory is lost.
+def _check_stage_later(runtime: Runtime, stage: StageInstance, user_id: int) -> None:
+    params: Params = {"home_id": stage.guild_id, "stage_id": stage.id, "user_id": user_id}
+
+    async def check() -> None:
+        with suppress(ApiError):  # The guild may have been deleted.
+            await dispatch(runtime, close_abandoned_stage, SYSTEM, params)
+
+    def start_check() -> None:
+        if not runtime.tasks.is_closed:
+            runtime.tasks.start(check(), name="close-stage")
+
+    asyncio.get_running_loop().call_later(STAGE_CHECK_DELAY_S, start_check)
+
+
+@operation(lock="call")
+async def close_abandoned_stage(scope: SystemAggregateScope) -> None:
+    """Close the stage `stage_id` if it is still empty after waiting for `user_id`."""
+    for stage in [*scope.snapshot.stages.values()]:
+        if stage.id == int(scope.params["stage_id"]):
+            user_id = int(scope.params["user_id"])
+            close_stage_if_abandoned(scope.runtime, scope.aggregate, stage, user_id)
 
 
 @operation(lock="call")

@@ -33,6 +33,7 @@ from hearth.core.voice.models import (
 from hearth.core.voice.permissions import STAGE_MODERATOR
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.scopes import AuditDraft, ChannelScope, UserScope
+from hearth.runtime.voice import VoiceStateChange, apply_voice_changes
 
 _AUDITED_FIELDS = ("topic", "privacy_level")
 
@@ -102,7 +103,8 @@ async def update_stage_instance(scope: ChannelScope, body: StagePatch) -> StageI
 async def delete_stage_instance(scope: ChannelScope) -> None:
     """Close a stage, and announce it in its chat.
 
-    A stage also closes when the last user leaves its channel. Its scheduled event ends with it.
+    Its speakers join the audience, and its scheduled event ends. A stage also closes when the last
+    user leaves its channel, or two minutes after their connection was lost.
     """
     stage = _get_stage(scope)
     for event in scope.snapshot.scheduled_events.values():
@@ -110,7 +112,19 @@ async def delete_stage_instance(scope: ChannelScope) -> None:
             await _change_event(scope, event, finish_occurrence(event, scope.runtime.wall_ms()))
     await scope.write_audit(_audit(AuditAction.STAGE_INSTANCE_DELETE, stage, None))
     scope.publish([StageInstanceDelete(stage)], delete=[stage])
+    _move_everyone_to_audience(scope)
     await write_system_message(scope, MessageType.STAGE_END, content=stage.topic)
+
+
+def _move_everyone_to_audience(scope: ChannelScope) -> None:
+    """Silence the speakers, and drop all invitations and requests to speak."""
+    changes: list[VoiceStateChange] = []
+    for state in scope.snapshot.voice_states.values():
+        listener = replace(state, suppress=True, request_to_speak_ms=None)
+        if state.channel_id == scope.channel.id and listener != state:
+            changes.append((state, listener))
+    if changes:
+        apply_voice_changes(scope.runtime, scope.aggregate, changes)
 
 
 def _get_event(scope: ChannelScope, event_id: int | None) -> ScheduledEvent | None:

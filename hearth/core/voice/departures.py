@@ -4,6 +4,7 @@ from msgspec import Struct
 
 from hearth.core.caches import BoundedDict
 from hearth.core.voice.models import VoiceState
+from hearth.core.voice.voice_rooms import RECONNECT_GRACE_S
 
 MAX_CACHED_ENTRIES = 4096
 """How many departures and how many joins are kept. A forgotten rejoin counts as a plain join."""
@@ -61,4 +62,14 @@ class DepartureLog:
             and other.is_recent(now)
             and not self.is_superseded(other.state)
             for other in self._departures.values()
+        )
+
+    def keeps_stage_open(self, stage_id: int, now: float) -> bool:
+        """Return whether someone was just lost from a live stage, as in a reload of their page."""
+        return any(
+            departure.occasion_id == stage_id
+            and not departure.by_moderator
+            and now - departure.left_at < RECONNECT_GRACE_S
+            and not self.is_superseded(departure.state)
+            for departure in self._departures.values()
         )

@@ -363,6 +363,7 @@ INTERNAL = {
     "hear_voice_node",
     "find_voice_node",
     "end_ringing",
+    "close_abandoned_stage",
     "poll_voice_remote_status",
     "set_streaming",
     "readmit_voice",

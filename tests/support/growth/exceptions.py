@@ -98,7 +98,8 @@ UNMEASURED = {
     "It needs a restored backup.": "lift_guild_restriction, store_kept_restrictions",
     "It wraps an operation that is measured.": "call_in_console, export_guild_for_download",
     "It keeps the state of a call in memory, by its ID.": """
-        adopt_voice, end_blocked_call, end_call, end_ringing, enter_voice, find_voice_node,
+        adopt_voice, close_abandoned_stage,
+        end_blocked_call, end_call, end_ringing, enter_voice, find_voice_node,
         hear_voice_node, leave_voice, list_leader_rooms, move_to_afk, pass_voice, place_rooms,
         poll_voice_remote_status, readmit_voice, request_call_state, restore_voice, set_streaming
     """,

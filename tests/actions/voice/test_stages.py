@@ -1,0 +1,105 @@
+"""How a stage ends: by a moderator, or after waiting for users whose connection was lost."""
+
+import asyncio
+
+import pytest
+
+from hearth.actions.voice import participants
+from hearth.core.operations import SYSTEM
+from hearth.core.voice import departures
+from hearth.core.voice.permissions import media_permissions
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, AppHarness
+from tests.support.actions.voice_states import WHERE, channel, send_voice_state
+
+
+async def host_stage(app: AppHarness) -> int:
+    """Open a stage on which ann speaks. Return its channel."""
+    channel_id = await channel(app, type=13)
+    await send_voice_state(app, ANN, channel_id)
+    await app.call("create_stage_instance", ANN, {"channel_id": str(channel_id), "topic": "news"})
+    await app.call("update_self_voice_state", ANN, {"suppress": False}, **WHERE)
+    return channel_id
+
+
+async def lose_connection(app: AppHarness, user_id: int) -> str:
+    """Return the voice session that was lost."""
+    state = (await app.snapshot()).voice_states[user_id]
+    app.principals[0] = SYSTEM
+    await app.call("leave_voice", 0, home_id=GUILD, user_id=user_id, session=state.session)
+    return state.session_id
+
+
+async def is_live_after_check(app: AppHarness, channel_id: int, stage_id: int = 0) -> bool:
+    stage_id = stage_id or (await app.snapshot()).stages[channel_id].id
+    await app.call("close_abandoned_stage", 0, home_id=GUILD, stage_id=stage_id, user_id=ANN)
+    return channel_id in (await app.snapshot()).stages
+
+
+async def test_a_lone_host_returns_to_the_stage_as_a_speaker(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    channel_id = await host_stage(app)
+    lost = await lose_connection(app, ANN)
+    assert await is_live_after_check(app, channel_id)
+    await send_voice_state(app, ANN, channel_id, "reloaded", rejoin_session_id=lost)
+    assert not (await app.snapshot()).voice_states[ANN].suppress
+    monkeypatch.setattr(departures, "RECONNECT_GRACE_S", 0.0)
+    assert await is_live_after_check(app, channel_id)
+
+
+async def test_the_last_listener_does_not_end_a_stage_that_waits_for_its_host(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    channel_id = await host_stage(app)
+    await send_voice_state(app, BOB, channel_id)
+    await lose_connection(app, ANN)
+    await send_voice_state(app, BOB, None)
+    assert await is_live_after_check(app, channel_id)
+    monkeypatch.setattr(departures, "RECONNECT_GRACE_S", 0.0)
+    # The timer of an earlier stage leaves this one alone.
+    assert await is_live_after_check(app, channel_id, stage_id=1)
+    assert not await is_live_after_check(app, channel_id)
+
+
+async def test_a_stage_closes_by_itself_if_nobody_returns(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    channel_id = await host_stage(app)
+    await send_voice_state(app, BOB, channel_id)
+    monkeypatch.setattr(participants, "STAGE_CHECK_DELAY_S", 0.2)
+    await lose_connection(app, ANN)
+    await send_voice_state(app, BOB, None)
+    monkeypatch.setattr(departures, "RECONNECT_GRACE_S", 0.0)
+    async with asyncio.timeout(20):
+        while channel_id in (await app.snapshot()).stages:  # noqa: ASYNC110
+            await asyncio.sleep(0.01)
+
+
+@pytest.mark.parametrize("end", ["removed", "returned and left", "channel deleted"])
+async def test_a_stage_waits_for_nobody_who_will_stay_away(app: AppHarness, end: str) -> None:
+    channel_id = await host_stage(app)
+    if end == "removed":
+        await app.call("update_guild_member", ANN, {"channel_id": None}, user_id=ANN, **WHERE)
+    elif end == "returned and left":
+        await lose_connection(app, ANN)
+        await send_voice_state(app, ANN, channel_id)
+        await send_voice_state(app, ANN, None)
+    else:
+        await lose_connection(app, ANN)
+        await app.call("delete_channel", ANN, channel_id=channel_id)
+        assert not await is_live_after_check(app, channel_id)
+    assert (await app.snapshot()).stages == {}
+
+
+async def test_ending_a_stage_silences_only_its_own_speakers(app: AppHarness) -> None:
+    channel_id = await host_stage(app)
+    await send_voice_state(app, BOB, channel_id)
+    await app.call("update_voice_state", ANN, {"suppress": False}, user_id=BOB, **WHERE)
+    await send_voice_state(app, CAT, await channel(app))
+    await app.call("delete_stage_instance", ANN, channel_id=channel_id)
+    # The invitation has ended too.
+    await app.call("update_self_voice_state", BOB, {"request_to_speak_timestamp": None}, **WHERE)
+    snapshot = await app.snapshot()
+    states = snapshot.voice_states.values()
+    heard = [each.user_id for each in states if media_permissions(snapshot, each, 0)[0]]
+    assert heard == [CAT]
