@@ -155,6 +155,7 @@ export const messages = texts("messages", {
     stageTopic: "{name} changed the stage topic to “{text}”.",
     call: "{name} started a call.",
     missed: "You missed a call from {name}.",
+    unansweredCall: "{name} called, but nobody answered.",
     shortCall: "{name} started a call that lasted less than a minute.",
     callLasted: { one: "{name} started a call that lasted {count} minute.", other: "{name} started a call that lasted {count} minutes." },
     unknown: "{name}: this message can't be shown here yet.",

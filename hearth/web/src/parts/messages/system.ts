@@ -1,13 +1,10 @@
 // Texts and icons of system messages.
 import { isolate } from "../../core/messages/markup/bidi.ts";
-import { isThread } from "../../core/threads/threads.ts";
 import type { Channel, Message } from "../../core/api/types.ts";
 import { messages } from "../../i18n/messages.ts";
-import { threadLinks } from "../../i18n/threadLinks.ts";
-import { nameIn } from "../../store/guilds/guilds.ts";
-import { myId } from "../../store/users/session.ts";
 import type { IconName } from "../../ui/Icon.tsx";
 import { plainText } from "./markup/plainText.ts";
+import { systemSentence } from "./systemSentence.ts";
 
 const SIGNS: Record<number, IconName> = {
   1: "plus",
@@ -37,61 +34,8 @@ export const systemSign = (message: Message): IconName => SIGNS[message.type] ??
 
 /** Return the text of a system message. */
 export function systemText(message: Message, authorName: string, channel: Channel | undefined): string {
-  const guildId = channel?.guild_id;
-  const words = isThread(channel) ? { ...messages.system, ...threadLinks.system } : messages.system;
+  const sentence = systemSentence(message, authorName, channel);
+  if (sentence !== undefined) return sentence;
   const name = isolate(authorName);
-  const text = isolate(message.content);
-  const other = message.mentions[0] ? isolate(nameIn(guildId, message.mentions[0].id)) : words.someone;
-  switch (message.type) {
-    case 1:
-      return words.added({ name, other });
-    case 2:
-      return message.mentions[0]?.id === message.author.id ? words.left({ name }) : words.removed({ name, other });
-    case 3:
-      return callText(message, name);
-    case 4:
-      return words.renamed({ name, text });
-    case 5:
-      return words.icon({ name });
-    case 6:
-      return words.pinned({ name });
-    case 7:
-      return words.joined({ name });
-    case 8:
-      return words.boosted({ name });
-    case 18:
-    case 21:
-      return threadLinks.started({ name });
-    case 12:
-      return words.follows({ name, text });
-    case 46:
-      return words.pollEnded({ name, text: message.embeds[0]?.fields?.find((one) => one.name === "poll_question_text")?.value ?? "" });
-    case 27:
-      return words.stageStart({ name, text });
-    case 28:
-      return words.stageEnd({ text });
-    case 29:
-      return words.speaks({ name });
-    case 31:
-      return words.stageTopic({ name, text });
-    case 36:
-      return words.paused({ name });
-    case 37:
-      return words.resumed({ name });
-    case 38:
-      return words.raid({ name });
-    case 39:
-      return words.falseAlarm({ name });
-    default:
-      return text ? `${name}: ${plainText(text, guildId)}` : words.unknown({ name });
-  }
-}
-
-function callText(message: Message, name: string): string {
-  const words = messages.system;
-  const ended = message.call?.ended_timestamp;
-  if (!ended) return words.call({ name });
-  if (!message.call?.participants.includes(myId())) return words.missed({ name });
-  const minutes = Math.round((Date.parse(ended) - Date.parse(message.timestamp)) / 60_000);
-  return minutes < 1 ? words.shortCall({ name }) : words.callLasted({ name, count: minutes });
+  return message.content ? `${name}: ${plainText(isolate(message.content), channel?.guild_id)}` : messages.system.unknown({ name });
 }

@@ -1,7 +1,7 @@
 // The panel beside the conversation: a heading and a list of messages, or the reason why the list is empty.
 import { children, createSignal, For, type JSX, type Resource, Show, splitProps, Suspense } from "solid-js";
 import { meetThread } from "../../actions/threads/meeting.ts";
-import { brief } from "../../core/messages/brief.ts";
+import { summaryOf } from "../messages/markup/plainText.ts";
 import { textOf } from "../../core/bots/components.ts";
 import { sentMs } from "../../core/api/snowflake.ts";
 import { stamp } from "../../core/time/time.ts";
@@ -152,7 +152,7 @@ export function MessageCard(
       </p>
       <Show when={!isGated() && !isHidden()} fallback={placeholder()}>
         <Show when={textOf(shown()) || !(shown().attachments.length || shown().embeds.length || shown().sticker_items?.length)}>
-          <Markdown text={brief(own.message)} guildId={guildId()} marker={own.marker} />
+          <Markdown text={summaryOf(own.message)} guildId={guildId()} marker={own.marker} />
         </Show>
         <Stickers list={shown().sticker_items} size={96} />
         <MessageContext.Provider value={() => own.message}>

@@ -9,8 +9,9 @@ import { ageGate } from "../../../i18n/ageGate.ts";
 import { markup } from "../../../i18n/markup.ts";
 import { messages as words } from "../../../i18n/messages.ts";
 import { channelName, channels, mayIn } from "../../../store/guilds/channels.ts";
-import { nameIn, roles } from "../../../store/guilds/guilds.ts";
+import { authorName, nameIn, roles } from "../../../store/guilds/guilds.ts";
 import { isMessageGated } from "../../../store/moderation/ageGate.ts";
+import { systemSentence } from "../systemSentence.ts";
 
 /** Return a text without its marks. Every place that shows plain text uses this function. */
 export function plainText(text: string, guildId: Id | undefined): string {
@@ -19,7 +20,15 @@ export function plainText(text: string, guildId: Id | undefined): string {
 
 /** Return the text that previews of a message show. */
 export function previewSource(message: Message): string {
-  return isMessageGated(message) ? ageGate.hidden : brief(message);
+  return isMessageGated(message) ? ageGate.hidden : summaryOf(message);
+}
+
+/** Return a message's text in Markdown, the sentence of a system message, or words for what it has instead. */
+export function summaryOf(message: Message): string {
+  const channel = channels[message.channel_id];
+  const sentence = message.type ? systemSentence(message, authorName(channel?.guild_id, message.author), channel) : undefined;
+  // Names and topics aren't Markdown.
+  return sentence?.replace(/[\\*_~`|[]/g, "\\$&") ?? brief(message);
 }
 
 /** Return a message in one line: its first line that has text, or words for what it has instead. */
