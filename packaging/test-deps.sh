@@ -69,6 +69,7 @@ find_missing() {
     want aardvark-dns /usr/lib/podman/aardvark-dns
     want age age
     want apache2-bin apache2
+    want asterisk-core-sounds-en-g722 /usr/share/asterisk/sounds/en_US_f_Allison/demo-congrats.g722
     want buildah buildah
     want caddy caddy
     want catatonit catatonit

@@ -4,8 +4,12 @@ without https.
 
 import asyncio
 import re
+from array import array
 from collections.abc import Callable
+from math import sqrt
+from pathlib import Path
 
+import av
 from playwright.async_api import Browser, Route, expect
 
 from tests.support.e2e.accessibility import Inspector
@@ -13,6 +17,7 @@ from tests.support.e2e.browser import TIMEOUT_MS
 from tests.support.e2e.calls import IPHONE, WAIT_S, Speaker, shared_code
 from tests.support.e2e.calls import rooms as rooms
 from tests.support.harness import POLL_INTERVAL_S, Server
+from tests.support.requirements import missing
 
 LOUD = """() => {
   try {
@@ -150,6 +155,63 @@ async def test_noise_suppression_keeps_the_voice_for_a_listener_without_https(
     assert await ann.page.evaluate("asked") == [True]
     # The browser itself reports that the page is not secure.
     assert ann.faults == [fault for fault in bob.faults if "Opener-Policy" not in fault] == []
+
+
+RECORDING = Path("/usr/share/asterisk/sounds/en_US_f_Allison/demo-congrats.g722")
+"""A telephone prompt from Debian, spoken by Allison Smith (CC BY-SA 3.0)."""
+RECORDING_RATE = 16_000
+
+NOISY_RECORDING = """speech => {
+  navigator.mediaDevices.getUserMedia = async ({ audio }) => {
+    asked.push(audio.noiseSuppression);
+    const context = new AudioContext();
+    const buffer = new AudioBuffer({ length: speech.length, sampleRate: 16000 });
+    buffer.getChannelData(0).set(speech.map((sample) => sample + 0.06 * (Math.random() - 0.5)));
+    const source = new AudioBufferSourceNode(context, { buffer, loop: true });
+    const out = source.connect(context.createMediaStreamDestination());
+    source.start();
+    out.stream.getTracks()[0].getSettings = () => ({ noiseSuppression: audio.noiseSuppression });
+    return out.stream;
+  };
+}"""
+"""A microphone that repeats a passage, under constant noise at -35 dBFS."""
+
+
+def load_passage() -> list[float]:
+    """Return three seconds of recorded speech at -20 dBFS, and a pause of two."""
+    if not RECORDING.exists():
+        missing("asterisk-core-sounds-en-g722")
+    samples = array("h")
+    with av.open(str(RECORDING), format="g722") as container:
+        for frame in container.decode(audio=0):
+            samples.frombytes(bytes(frame.planes[0])[: 2 * frame.samples])
+    speech = samples[: 3 * RECORDING_RATE]
+    gain = 0.1 / sqrt(sum(sample**2 for sample in speech) / len(speech))
+    return [round(sample * gain, 4) for sample in speech] + [0.0] * (2 * RECORDING_RATE)
+
+
+async def test_strong_suppression_keeps_recorded_speech_and_clears_its_pauses(
+    server: Server, browser: Browser, rooms: tuple[str, str]
+) -> None:
+    passage = load_passage()
+    bob = await Speaker.come(browser, server, "bob", 880)
+    ann = await Speaker.come(browser, server, "ann", 440, LOUD)
+    await ann.page.evaluate(NOISY_RECORDING, passage)
+    await ann.join("Kitchen")
+    await bob.join("Kitchen")
+    await level(bob, lambda db: db > -22)
+    noise = await level(bob, lambda db: -38 < db < -33)
+    await ann.page.get_by_role("button", name="Settings", exact=True).click()
+    await ann.page.get_by_role("link", name="Voice and video").click()
+    (gate,) = (worker for worker in ann.page.workers if "gate" in worker.url)
+    await gate.evaluate(FRAME_TAKES, 0)
+    await ann.page.get_by_role("radio", name="Strong").check()
+    # The microphone is opened again for the change, and its gap would pass for a clear pause.
+    await ann.until("asked.length > 1 && !asked.at(-1)")
+    for _ in range(2):
+        await level(bob, lambda db: db > -22)
+        await level(bob, lambda db: db < noise - 10)
+    assert ann.faults == bob.faults == []
 
 
 async def listen_without_https(bob: Speaker, server: Server) -> None:
