@@ -9,7 +9,7 @@ STATUS_TTL_S = 8.0
 
 
 class RemoteStatus(Struct, frozen=True, gc=False, kw_only=True):
-    """Whether a browser is in a call, and the state of its mute and deafen buttons there."""
+    """Whether a browser is in a call, and whether its user is muted or deafened there."""
 
     in_call: bool
     self_mute: bool

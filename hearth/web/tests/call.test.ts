@@ -1,19 +1,26 @@
 // @vitest-environment happy-dom
 // What the user is told about their call, after each change from outside the tab.
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
-import { join, leave, retry, setMuted } from "../src/actions/voice/voice.ts";
+import { call, join, leave, retry, setDeafened, setMuted } from "../src/actions/voice/voice.ts";
+import { askToSpeak } from "../src/actions/voice/stage.ts";
 import { wishes } from "../src/actions/voice/voiceTalk.ts";
 import { changeBlur, flipCamera, setCameraOn } from "../src/actions/voice/voiceVideo.ts";
 import { question } from "../src/parts/shell/dialogs.ts";
 import { printableTalkKeys } from "../src/parts/shell/keyboard/focus.ts";
+import { headphonesControl, microphoneControl } from "../src/parts/voice/audioControls.ts";
 import { startVideoCall } from "../src/parts/voice/showCall.ts";
+import { dismissRequests, hasUnseenInvitation, unseenRequests } from "../src/parts/voice/stagePrompts.ts";
+import { streamAudioWords } from "../src/parts/voice/VoiceNotes.tsx";
+import { voiceWords } from "../src/parts/voice/Voices.tsx";
 import "../src/parts/voice/notices.ts";
+import { setPlace } from "../src/store/shell/place.ts";
 import { began, connectionIs } from "../src/store/users/session.ts";
 import { restriction } from "../src/store/voice/restriction.ts";
 import { callStatus, expectsAudio } from "../src/store/voice/status.ts";
-import { own, ownIs } from "../src/store/voice/voice.ts";
-import { camera, setBlur, setCamera, setPriorityKey, setSounds } from "../src/store/voice/voiceDevice.ts";
-import { notice, watched, watchUser } from "../src/store/voice/voiceRoom.ts";
+import { own, ownIs, ringing, voiceOf } from "../src/store/voice/voice.ts";
+import { camera, changeVolume, setBlur, setCamera, setPriorityKey, setSounds } from "../src/store/voice/voiceDevice.ts";
+import { notice, setStreamedDevice, watched, watchUser } from "../src/store/voice/voiceRoom.ts";
+import type { VoiceState } from "../src/core/api/types.ts";
 import { navigate, path } from "../src/ui/router.ts";
 import type { EncryptionStatus } from "../src/voice/dave/protocol.ts";
 import { MICROPHONE_SUSPENDED, NO_ANSWER, NO_ROUTE } from "../src/voice/failures.ts";
@@ -47,6 +54,8 @@ vi.mock("../src/actions/users/session.ts", () => ({ command, connection: null })
 vi.mock("../src/actions/voice/remotes/receiver.ts", () => ({}));
 const alerts = vi.hoisted(() => ({ show: vi.fn(), close: vi.fn() }));
 vi.mock("../src/parts/notifications/alerts.ts", () => alerts);
+const say = vi.hoisted(() => vi.fn());
+vi.mock("../src/ui/toast.tsx", async (original) => ({ ...(await original<object>()), say }));
 vi.mock("../src/voice/devices.ts", () => ({ openCamera, openOppositeCamera: () => openCamera("back") as unknown }));
 vi.mock("../src/voice/talk.ts", () => ({
   Talk: function (...parameters: TalkListener[]) {
@@ -90,6 +99,13 @@ async function connect(change = {}): Promise<void> {
   talk.phase("connected");
 }
 
+async function connectToGroup(): Promise<void> {
+  receive("CALL_CREATE", { channel_id: GROUP, ringing: [] });
+  update({ guild_id: null, channel_id: GROUP });
+  receive("VOICE_SERVER_UPDATE", { guild_id: null, channel_id: GROUP, token: "token" });
+  await vi.dynamicImportSettled();
+}
+
 beforeEach(async () => {
   vi.useFakeTimers();
   vi.stubGlobal("RTCPeerConnection", {});
@@ -102,6 +118,7 @@ beforeEach(async () => {
   join(storedChannel(VOICE));
   await connect();
   command.mockClear();
+  say.mockClear();
 });
 afterEach(() => {
   leave();
@@ -381,7 +398,7 @@ test.each([GROUP, VOICE])("a video call rings, and its camera never starts in a 
   vi.stubGlobal("fetch", fetch);
   openCamera.mockReturnValue(permission.promise);
   startVideoCall(storedChannel(GROUP));
-  await vi.dynamicImportSettled();
+  await connectToGroup();
   join(storedChannel(channelId));
   permission.resolve({ getTracks: () => [{ stop }], getVideoTracks: () => [] });
   await vi.dynamicImportSettled();
@@ -484,4 +501,211 @@ test("a call whose code fails to load says so, and can be retried", async () => 
   retry();
   await connect();
   expect(own.phase).toBe("connected");
+});
+
+function storeInOtherTab(name: string, value: unknown): void {
+  const key = `hearth.voice.${name}`;
+  if (value === null) localStorage.removeItem(key);
+  else localStorage.setItem(key, JSON.stringify(value));
+  dispatchEvent(new StorageEvent("storage", { key }));
+}
+
+const notices = () => say.mock.calls.map(([message]) => message as string);
+
+function stubRequests() {
+  const fetch = vi.fn(() => Promise.resolve(Response.json({})));
+  vi.stubGlobal("fetch", fetch);
+  return fetch;
+}
+
+test("the call follows a mute, a deafen and a volume from another tab, but not its log-out", () => {
+  storeInOtherTab("muted", true);
+  expect([wishes().muted, requests()]).toMatchObject([true, [{ self_mute: true }]]);
+  storeInOtherTab("muted", null);
+  expect(wishes().muted).toBe(true);
+  storeInOtherTab("muted", false);
+  expect(wishes().muted).toBe(false);
+  storeInOtherTab("deafened", true);
+  storeInOtherTab("volumes", { [bob.id]: 0 });
+  expect(wishes()).toMatchObject({ muted: true, deafened: true, volumes: { [bob.id]: 0 } });
+  changeVolume(bob.id, 100);
+});
+
+test("a second tab shows a mute only once the call has applied it", () => {
+  leave();
+  microphoneControl().onClick();
+  expect([localStorage.getItem("hearth.voice.muted"), microphoneControl().icon]).toEqual(["true", "mic"]);
+  update({ self_mute: true });
+  expect(microphoneControl()).toMatchObject({ icon: "micOff", label: "Unmute" });
+});
+
+test("a call on another device is shown as it is, and its mute continues here", () => {
+  leave();
+  update({ session_id: "there" });
+  microphoneControl().onClick();
+  expect([microphoneControl().icon, localStorage.getItem("hearth.voice.muted")]).toEqual(["mic", "false"]);
+  expect(notices()).toEqual([expect.stringContaining("another device")]);
+  update({ session_id: "there", self_mute: true });
+  join(storedChannel(VOICE));
+  expect(own.selfMute).toBe(true);
+});
+
+test.each<[string, string, string, () => void]>([
+  ["micOff", "ears", "Mute. A moderator muted you.", () => update({ mute: true })],
+  ["micOff", "ears", "Mute. You don't have permission", () => update({ suppress: true })],
+  ["mic", "earsOff", "Deafen. A moderator deafened you.", () => update({ deaf: true })],
+  ["micOff", "earsOff", "Undeafen", () => setDeafened(true)],
+  ["micOff", "ears", "No microphone", () => talk.microphone({ text: "blocked", way: "", again: true })],
+])("the buttons show %s and %s: %s", (microphone, headphones, label, change) => {
+  change();
+  const controls = [microphoneControl(), headphonesControl()];
+  expect(controls.map(({ icon }) => icon)).toEqual([microphone, headphones]);
+  expect(controls.map((control) => control.label).join()).toContain(label);
+});
+
+test.each([
+  [{ self_mute: true, self_deaf: true }, 100, ", deafened"],
+  [{ mute: true, deaf: true }, 100, ", muted by a moderator, deafened by a moderator"],
+  [{ self_mute: true }, 0, ", muted, muted for you"],
+])("somebody with %j at %d percent is marked%s", (flags, percent, words) => {
+  update({ user_id: bob.id, ...flags });
+  changeVolume(bob.id, percent);
+  onTestFinished(() => changeVolume(bob.id, 100));
+  expect(voiceWords(voiceOf(GUILD, bob.id) as VoiceState)).toBe(words);
+});
+
+test("a streamer reads that viewers hear a device only while they do", () => {
+  onTestFinished(() => void setStreamedDevice(null));
+  setStreamedDevice({ name: "Cable" });
+  expect(streamAudioWords()).toContain("Viewers hear Cable");
+  update({ mute: true });
+  expect(streamAudioWords()).toContain("Viewers don't hear Cable");
+  setStreamedDevice({ name: "Cable", isRefused: true });
+  expect(streamAudioWords()).toContain("Can't stream Cable");
+});
+
+test("a moderator's actions are announced on a page that has no notes", () => {
+  navigate("/settings/profile");
+  onTestFinished(() => navigate("/channels/@me"));
+  update({ mute: false });
+  update({ mute: true });
+  update({ mute: false });
+  update({ channel_id: null, by_moderator: true });
+  vi.advanceTimersByTime(2_000);
+  expect(notices()).toEqual([
+    "A moderator muted you.",
+    "A moderator lifted your mute.",
+    "You were disconnected from voice. A moderator removed you.",
+  ]);
+});
+
+async function ringGroup() {
+  const fetch = stubRequests();
+  const calling = call(storedChannel(GROUP), true);
+  await vi.advanceTimersByTimeAsync(300);
+  expect(fetch).not.toHaveBeenCalled();
+  await connectToGroup();
+  await calling;
+  receive("CALL_UPDATE", { channel_id: GROUP, ringing: [bob.id] });
+  return fetch;
+}
+
+test.each([
+  [{}, "Call declined."],
+  [{ missed: [bob.id] }, "No answer."],
+])("a call rings once it exists, ends without an answer, and can ring again (%#)", async (fields, outcome) => {
+  const fetch = await ringGroup();
+  command.mockClear();
+  receive("CALL_UPDATE", { channel_id: GROUP, ringing: [], ...fields });
+  expect([own.phase, own.failure?.text]).toEqual(["failed", outcome]);
+  expect(command).toHaveBeenCalledExactlyOnceWith(4, expect.objectContaining({ channel_id: null }));
+  receive("CALL_DELETE", { channel_id: GROUP });
+  retry();
+  await connectToGroup();
+  expect([fetch.mock.calls.length, own.failure]).toEqual([2, null]);
+});
+
+test("an answered call continues, also after the other person has left", async () => {
+  await ringGroup();
+  update({ user_id: bob.id, session_id: "bob", guild_id: null, channel_id: GROUP });
+  receive("CALL_UPDATE", { channel_id: GROUP, ringing: [] });
+  update({ user_id: bob.id, session_id: "bob", guild_id: null, channel_id: null });
+  expect(own.failure).toBeNull();
+});
+
+test("somebody who calls back rings, and replaces the outcome", async () => {
+  await ringGroup();
+  receive("CALL_UPDATE", { channel_id: GROUP, ringing: [] });
+  receive("CALL_UPDATE", { channel_id: GROUP, ringing: [ann.id] });
+  expect([own.phase, ringing()]).toEqual(["none", [GROUP]]);
+});
+
+test("a call that can't ring ends, and says why", async () => {
+  stubRequests().mockResolvedValue(Response.json({ code: 50007, message: "No" }, { status: 403 }));
+  const calling = call(storedChannel(GROUP), true);
+  await connectToGroup();
+  await calling;
+  expect(own.failure).toMatchObject({ text: "Couldn't place the call.", again: true });
+});
+
+test("a call that is hung up before it exists rings nobody", async () => {
+  const fetch = stubRequests();
+  const calling = call(storedChannel(GROUP), true);
+  leave();
+  await calling;
+  expect(fetch).not.toHaveBeenCalled();
+});
+
+const AT = "2027-01-01T00:00:00Z";
+const ROLES = {
+  listener: { channel_id: NEW, suppress: true, request_to_speak_timestamp: null },
+  asked: { channel_id: NEW, suppress: true, request_to_speak_timestamp: AT },
+  invited: { channel_id: NEW, suppress: false, request_to_speak_timestamp: AT },
+  speaker: { channel_id: NEW, suppress: false, request_to_speak_timestamp: null },
+};
+const LIVE_STAGE = { id: "1", guild_id: GUILD, channel_id: NEW, topic: "news" };
+
+async function joinStage(role: keyof typeof ROLES): Promise<void> {
+  navigate("/channels/@me");
+  receive("CHANNEL_CREATE", channel(NEW, { type: 13, guild_id: GUILD }));
+  receive("STAGE_INSTANCE_CREATE", LIVE_STAGE);
+  join(storedChannel(NEW));
+  await connect(ROLES[role]);
+}
+
+test.each([
+  ["speaker", "You were moved to the audience."],
+  ["asked", "Your request to speak was declined."],
+  ["invited", "You're no longer invited to speak."],
+] as const)("a user who was %s is told of the return to the audience", async (role, words) => {
+  await joinStage(role);
+  update(ROLES.listener);
+  expect(notices()).toEqual([words]);
+  expect(microphoneControl()).toMatchObject({ icon: "micOff", label: "Mute. You're in the audience." });
+});
+
+test("canceling a request needs no notice, and the end of a stage only one", async () => {
+  stubRequests();
+  await joinStage("asked");
+  await askToSpeak(storedChannel(NEW), false);
+  update(ROLES.listener);
+  update(ROLES.speaker);
+  receive("STAGE_INSTANCE_DELETE", LIVE_STAGE);
+  update(ROLES.listener);
+  expect(notices()).toEqual(["The stage has ended."]);
+});
+
+test("invitations and requests to speak follow the user to other pages", async () => {
+  const MUTE_MEMBERS = 1 << 22;
+  await joinStage("invited");
+  update({ user_id: bob.id, ...ROLES.asked });
+  expect([hasUnseenInvitation(), unseenRequests()]).toEqual([true, []]);
+  const permissions = String(VIEW | CONNECT | MUTE_MEMBERS);
+  receive("GUILD_ROLE_UPDATE", { guild_id: GUILD, role: { ...everyone(), permissions } });
+  expect(unseenRequests()).toMatchObject([{ user_id: bob.id }]);
+  dismissRequests();
+  update({ user_id: cat.id, ...ROLES.asked });
+  expect(unseenRequests()).toMatchObject([{ user_id: cat.id }]);
+  setPlace({ guild: GUILD, channel: NEW, message: null });
+  expect([hasUnseenInvitation(), unseenRequests()]).toEqual([false, []]);
 });

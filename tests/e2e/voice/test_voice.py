@@ -65,6 +65,7 @@ async def test_two_users_talk_and_a_moderator_mutes_and_moves_them(
     await expect(bob.voice("Kitchen", "ann")).not_to_have_attribute("data-speaking", "true")
     await ann.page.keyboard.press("Control+Shift+M")
     await bob.hears(440)
+    await mute_in_a_second_tab(ann, bob)
     # A user muted by a moderator is not heard, either.
     await ann.voice("Kitchen", "bob").click()
     profile = ann.page.get_by_role("dialog", name="bob's profile")
@@ -88,14 +89,28 @@ async def test_two_users_talk_and_a_moderator_mutes_and_moves_them(
     await set_user_volume(bob)
     # In this channel, everyone but the owner must use push-to-talk.
     await ann.hears()
+    await bob.page.get_by_role("button", name="Show chat").click()
+    box = bob.page.locator("[data-composer]")
+    await box.focus()
     await bob.page.keyboard.down("Backquote")
     await ann.hears(880)
+    await expect(box).to_have_value("")
     # A user who leaves disappears for everyone.
     await bob.page.get_by_role("button", name="Disconnect").last.click()
     await expect(ann.voice("Attic", "bob")).to_have_count(0)
     await ann.hears()
     await expect(bob.page.locator("[data-voice]")).to_have_count(0)
     assert ann.faults == bob.faults == []
+
+
+async def mute_in_a_second_tab(ann: Speaker, bob: Speaker) -> None:
+    tab = await ann.page.context.new_page()
+    await tab.goto(ann.page.url)
+    await tab.get_by_role("button", name="Mute", exact=True).click()
+    await bob.hears()
+    await tab.get_by_role("button", name="Unmute", exact=True).click()
+    await bob.hears(440)
+    await tab.close()
 
 
 async def push_to_talk(ann: Speaker, bob: Speaker) -> None:
@@ -136,6 +151,36 @@ async def set_user_volume(bob: Speaker) -> None:
     await bob.page.keyboard.press("Escape")
 
 
+async def ask_and_invite_from_other_pages(ann: Speaker, bob: Speaker, eye: Inspector) -> None:
+    """The moderator and the listener both read a text channel."""
+    await ann.page.get_by_role("link", name="general", exact=True).click()
+    await bob.page.get_by_role("button", name="Request to speak").click()
+    await bob.page.get_by_role("button", name="Channels and communities").click()
+    await bob.page.get_by_role("link", name="general", exact=True).click()
+    strip = bob.page.get_by_role("region", name="Voice connected")
+    await expect(strip).to_contain_text("You're in the audience.")
+    requests = ann.page.get_by_role("alertdialog", name="1 request to speak")
+    await requests.get_by_role("button", name="Show stage").click()
+    await ann.page.get_by_role("button", name="Allow bob to speak").click()
+    invitation = bob.page.get_by_role("alertdialog", name="You're invited to speak.")
+    await expect(invitation).to_be_visible()
+    await eye.look(bob.page, "invited elsewhere")
+    await invitation.get_by_role("button", name="Speak").click()
+    await strip.get_by_role("link").click()
+
+
+async def fit_a_speakers_buttons(bob: Speaker) -> None:
+    """No call has more buttons than a speaker with a camera."""
+    await bob.page.set_viewport_size({"width": 320, "height": 568})
+    buttons = bob.page.get_by_role("group", name="Voice", exact=True).get_by_role("button")
+    await buttons.and_(bob.page.get_by_label("Turn on camera")).click()
+    await expect(buttons.and_(bob.page.get_by_label("Turn off camera"))).to_be_visible()
+    tops = await buttons.evaluate_all("all => all.map((one) => one.getBoundingClientRect().top)")
+    assert len(tops) >= 6
+    assert max(tops) - min(tops) < 10
+    await bob.page.set_viewport_size({"width": 390, "height": 800})
+
+
 async def test_listeners_ask_to_speak_on_a_stage(
     server: Server, browser: Browser, clients: Callable[[str], Client], rooms: tuple[str, str]
 ) -> None:
@@ -164,11 +209,17 @@ async def test_listeners_ask_to_speak_on_a_stage(
     await stage.get_by_role("button", name="Request to speak").click()
     eye = Inspector()
     await eye.look(bob.page, "stage")
-    await hall.get_by_role("button", name="Allow bob to speak").click()
-    await expect(stage.get_by_text("You're invited to speak.")).to_be_visible()
-    await stage.get_by_role("button", name="Speak", exact=True).click()
+    await hall.get_by_role("button", name="Decline bob's request to speak").click()
+    await expect(bob.page.get_by_text("Your request to speak was declined.")).to_be_visible()
+    await ask_and_invite_from_other_pages(ann, bob, eye)
     await ann.hears(880)
     await eye.look(bob.page, "speaking")
+    await fit_a_speakers_buttons(bob)
+    # A reload keeps a speaker's place.
+    await bob.page.reload()
+    await bob.is_in()
+    await expect(stage.get_by_role("button", name="Move to audience")).to_be_visible()
+    await ann.hears(880)
     await ann.voice("Hall", "bob").click()
     profile = ann.page.get_by_role("dialog", name="bob's profile")
     await profile.get_by_role("button", name="More").click()
@@ -176,7 +227,12 @@ async def test_listeners_ask_to_speak_on_a_stage(
     await ann.hears()
     await ann.page.keyboard.press("Escape")
     await expect(hall.get_by_role("region", name="Audience").get_by_text("bob")).to_be_visible()
+    await expect(bob.page.get_by_text("You were moved to the audience.")).to_be_visible()
     await hall.get_by_role("button", name="End stage").click()
+    question = ann.page.locator("dialog[open]").filter(has_text="End the stage “How bread rises”?")
+    await question.get_by_role("button", name="End stage").click()
+    await expect(bob.page.get_by_text("The stage has ended.")).to_be_visible()
+    await bob.hears()
     await expect(stage.get_by_role("heading", name="How bread rises")).to_have_count(0)
     # The stage's chat reports these events.
     await ann.page.get_by_role("button", name="Show chat").click()
@@ -324,6 +380,10 @@ async def test_a_call_rings_until_it_is_answered(
     bob = await Speaker.come(browser, server, "bob", 880)
     await ann.page.get_by_role("button", name="Call", exact=True).click()
     ring = bob.page.get_by_role("alertdialog", name="ann is calling you")
+    await ring.get_by_role("button", name="Decline").click()
+    await expect(ann.page.locator("[data-note=failure]")).to_contain_text("Call declined.")
+    await expect(ann.page.locator("[data-timeline]")).to_contain_text("but nobody answered")
+    await ann.page.get_by_role("button", name="Call again").click()
     answer = ring.get_by_role("button", name="Answer")
     await expect(answer).to_be_visible()
     # The card stays usable in the settings, and over a dialog.

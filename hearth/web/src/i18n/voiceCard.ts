@@ -10,6 +10,8 @@ export const voiceCard = texts("voiceCard", {
   muteForYou: "Mute",
   toAudience: "Move to audience",
   inviteToSpeak: "Invite to speak",
+  declineRequest: "Decline request to speak",
+  withdrawInvitation: "Withdraw invitation to speak",
   muteForAll: "Mute for everyone",
   deafenForAll: "Deafen for everyone",
   move: "Move to",

@@ -31,6 +31,7 @@ export const voiceDevices = texts("voiceDevices", {
   soundLeftOut: "Sharing without sound, because the others would hear themselves on this system. To include sound, share a browser tab.",
   streamInput: {
     live: "Viewers hear {device}, even while you're muted.",
+    blocked: "Viewers don't hear {device} while you aren't allowed to speak.",
     failed: "Couldn't use {device} for your stream's audio.",
     isDefault: "Can't stream {device} while it's your system's default input. Make your microphone the default, and choose {device} again.",
     disconnected: "{device} was disconnected, so your stream no longer has its audio.",

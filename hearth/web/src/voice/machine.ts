@@ -43,6 +43,8 @@ export interface Failure {
   text: string;
   way: string;
   again: boolean;
+  /** Whether a DM call has ended because nobody took it. */
+  unanswered?: true;
   /** Whether the connection test can tell more. */
   check?: true;
   /** Whether the connection has merely broken. A call that was connected then retries by itself. */

@@ -14,6 +14,7 @@ vi.mock("./guardedInput.ts", () => ({
 
 const GAME = "Hearth stream: chess";
 const notify = vi.fn();
+const refused = vi.fn();
 const settle = () => vi.advanceTimersByTimeAsync(0);
 let labels: string[];
 let defaultLabel: string;
@@ -58,7 +59,7 @@ async function share(choice = "") {
   const screen = streamOf(opened[0] as FakeTrack);
   const call = { sent: "Tab" };
   const changed = () => (call.sent = screen.getAudioTracks().reduce((all, { label }) => all + label, ""));
-  const audio = new StreamAudio(screen, { changed, notify });
+  const audio = new StreamAudio(screen, { changed, notify, refused });
   void audio.choose(choice);
   await settle();
   return { audio, call };
@@ -103,11 +104,6 @@ test("a device is captured in stereo and without voice processing", async () => 
   await share();
   const unprocessed = { echoCancellation: false, noiseSuppression: false, autoGainControl: false };
   expect(opened[1]?.constraints).toEqual({ ...unprocessed, channelCount: 2, deviceId: { exact: GAME } });
-});
-
-test("a chosen device, which may be a microphone, is announced in each stream", async () => {
-  await share("Headset");
-  expect(notify).toHaveBeenCalledExactlyOnceWith("Viewers hear Headset, even while you're muted.");
 });
 
 test.each([true, false])("a vanished device is reported once, and used again on return (track ends: %s)", async (ends) => {
@@ -167,7 +163,8 @@ test("a capture that turns into the default input is reopened, and refused if it
   await guards.at(-1)?.check(true);
   await vi.advanceTimersByTimeAsync(60_000);
   expect([liveLabels(), call.sent]).toEqual([["Tab"], "Tab"]);
-  expect(notify).toHaveBeenLastCalledWith(expect.stringContaining("Can't stream Cable"));
+  expect(refused).toHaveBeenCalledExactlyOnceWith({ id: "Cable", name: "Cable" });
+  expect(notify).not.toHaveBeenCalled();
   await audio.choose("Cable");
   expect(call.sent).toBe("Guarded");
 });

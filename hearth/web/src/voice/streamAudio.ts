@@ -1,6 +1,6 @@
 // Replaces a shared screen's audio with that of an input device, for as long as the device exists.
 import { reasonOf } from "../core/api/refusal.ts";
-import { findStreamInput, isCompanionDevice } from "../core/voice/streamAudio.ts";
+import { findStreamInput } from "../core/voice/streamAudio.ts";
 import { voiceDevices as text } from "../i18n/voiceDevices.ts";
 import { type Device, listDevices, onDevices, openStreamInput } from "./devices.ts";
 import { GuardedInput } from "./guardedInput.ts";
@@ -21,6 +21,8 @@ const joinIds = (inputs: Device[]): string => inputs.map(({ id }) => id).join();
 export interface StreamAudioListener {
   /** The screen has another audio track now, or none. `input` is the device that supplies it. */
   changed(input?: Device): void;
+  /** The device carries the same sound as the default input, so it isn't sent. */
+  refused(input: Device): void;
   notify(message: string): void;
 }
 
@@ -84,7 +86,7 @@ export class StreamAudio {
     if (equalsDefault) {
       this.send(undefined);
       if (performance.now() - this.openedAt > FRESH_CAPTURE_MS) this.input = undefined;
-      else this.listener.notify(text.streamInput.isDefault({ device: input.name }));
+      else this.listener.refused(input);
     }
     await this.update();
   }
@@ -103,8 +105,6 @@ export class StreamAudio {
       track.addEventListener("ended", () => this.disconnected());
       this.openedAt = performance.now();
       this.send(track, isGuarded ? new GuardedInput(media, defaultInput, (isEqual) => this.check(input, isEqual)) : undefined);
-      // The choice may be weeks old, and the device may be a microphone.
-      if (!isCompanionDevice(input.name)) this.listener.notify(text.streamInput.live({ device: input.name }));
     } catch (error) {
       if (this.input === input) this.listener.notify(`${text.streamInput.failed({ device: input.name })} ${reasonOf(error)}`);
     }

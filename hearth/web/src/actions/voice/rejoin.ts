@@ -20,6 +20,7 @@ function currentCall(): SavedCall | null {
     userId: myId(),
     channelId: own.channelId,
     voiceSessionId: myVoice()?.session_id,
+    rejoinSessionId: own.guildId ? own.rejoinSessionId : undefined,
     muted: own.selfMute,
     deafened: own.selfDeaf,
     watching: watchedUsers(),
@@ -50,11 +51,13 @@ function takeSavedCall(): SavedCall | null {
 
 function rejoin(call: SavedCall): void {
   const channel = channels[call.channelId];
-  if (!channel || !canJoin(channel)) return;
+  // The server decides about a session that continues, because a moderator may have let the user in.
+  if (!channel || !(call.rejoinSessionId || canJoin(channel))) return;
   if (!shouldRejoin(call, myId(), voiceOf(homeOf(channel), myId())?.session_id, deviceNow())) return;
-  setMuted(call.muted);
-  setDeafened(call.deafened);
-  join(channel);
+  // A reload never undoes a mute, which another tab may have made since.
+  if (call.muted) setMuted(true);
+  if (call.deafened) setDeafened(true);
+  join(channel, call.rejoinSessionId);
   for (const userId of call.watching) watchUser(userId);
 }
 

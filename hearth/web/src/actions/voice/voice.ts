@@ -1,7 +1,8 @@
 // Joining and leaving voice, calls, muting, and what moderators do to others in voice.
-import { createEffect, createMemo, createRoot, on, onCleanup } from "solid-js";
+import { batch, createEffect, createMemo, createRoot, on, onCleanup } from "solid-js";
 import { request } from "../../api/client.ts";
 import type { Channel, Id } from "../../core/api/types.ts";
+import { claimToggle } from "../../core/voice/remotes/duplicates.ts";
 import { voice as text } from "../../i18n/voice.ts";
 import { isAgeGated } from "../../store/moderation/ageGate.ts";
 import { myId, session } from "../../store/users/session.ts";
@@ -16,6 +17,7 @@ import type { Failure } from "../../voice/machine.ts";
 import type { TalkListener } from "../../voice/talk.ts";
 import { command, connection } from "../users/session.ts";
 import { forgetAbsence, takeLongAbsence } from "./absence.ts";
+import { missingAnswer, ringOnceJoined } from "./ringing.ts";
 import { ask, currentTalk, differs, encryptionMode, playSound, replaceTalk, sendFlags, wishes } from "./voiceTalk.ts";
 import { hide } from "./voiceVideo.ts";
 
@@ -58,11 +60,11 @@ function begin(): void {
 }
 
 /** Start on the user's request, which overrules earlier decisions. */
-function beginAfresh(): void {
+function beginAfresh(rejoinSessionId = ""): void {
   renewals = 0;
   sessionId = "";
   forgetAbsence();
-  store.ownIs({ refusal: null, rejoinSessionId: "" });
+  store.ownIs({ refusal: null, rejoinSessionId });
   begin();
 }
 
@@ -82,6 +84,12 @@ function fail(failure: Failure): void {
   ask(null, store.own.guildId);
   const needsFallback = failure === NO_ROUTE && !supportsFallback();
   store.ownIs({ phase: "failed", failure: needsFallback ? { ...failure, ...text.failure.noFallback } : failure });
+}
+
+/** End a call that nobody has taken, so that no microphone stays open for a late answer. */
+function hangUp(outcome: Failure): void {
+  playSound("leave");
+  fail(outcome);
 }
 
 /** A laptop that wakes up days later must not surprise its user by sending anything, or by starting a DM call. */
@@ -130,8 +138,8 @@ function awaitCause(expectsToken = !currentTalk()): void {
   }, CAUSE_MS);
 }
 
-/** Join a channel's voice, and leave the current one. */
-export function join(channel: Channel): void {
+/** Join a channel's voice, and leave the current one. `rejoinSessionId` continues a voice session, with its place on a stage. */
+export function join(channel: Channel, rejoinSessionId?: string): void {
   if (isAgeGated(channel.id)) return;
   if (store.own.channelId === channel.id && store.own.phase !== "failed") return;
   if (store.myRoomOf(channel)) return;
@@ -140,6 +148,8 @@ export function join(channel: Channel): void {
   const guildId = channel.guild_id ?? null;
   const { phase, again, deafMic, guildId: was } = store.own;
   if (phase !== "asking") beforeJoin = { phase, again, deafMic };
+  // The controls have shown the other device's mute, so it continues here.
+  if (store.voiceOnOtherDevice()?.self_mute) device.setMuted(true);
   if (phase !== "none" && was !== guildId) leave();
   store.ownIs({
     again: false,
@@ -149,7 +159,7 @@ export function join(channel: Channel): void {
     selfDeaf: device.deafened(),
     deafMic: null,
   });
-  beginAfresh();
+  beginAfresh(rejoinSessionId);
 }
 
 /** Return to the call that a refused join would have replaced. Return false if there is none. */
@@ -166,7 +176,7 @@ function keepCall(): boolean {
 /** Join or start a call. `ring` calls the others. */
 export async function call(channel: Channel, ring: boolean): Promise<void> {
   join(channel);
-  if (ring) await request("POST", `/channels/${channel.id}/call/ring`, { body: { recipients: null } });
+  if (ring) await ringOnceJoined(channel.id, hangUp);
 }
 
 /** Ask whether a private channel has a call. The answer comes as an event. */
@@ -194,7 +204,9 @@ export function leave(): void {
 export function retry(): void {
   const channel = store.myChannel();
   if (!channel) return store.ownEnded();
+  const startsCall = !channel.guild_id && (store.own.failure?.unanswered ?? !store.calls[channel.id]);
   beginAfresh();
+  if (startsCall) void ringOnceJoined(channel.id, hangUp);
 }
 
 export function retryMicrophone(): void {
@@ -203,22 +215,40 @@ export function retryMicrophone(): void {
 
 /** Mute or unmute yourself. Unmuting also ends deafness. */
 export function setMuted(on: boolean): void {
-  device.setMuted(on);
-  if (!on) device.setDeafened(false);
   if (!on && store.own.deafMic?.again) retryMicrophone();
-  store.ownIs({ selfMute: on, selfDeaf: device.deafened() });
+  batch(() => {
+    device.setMuted(on);
+    if (!on) device.setDeafened(false);
+    copyFlags();
+  });
   tellFlags(on);
 }
 
 /** Deafen yourself or hear again. Deafened people are muted too. */
 export function setDeafened(on: boolean): void {
-  device.setDeafened(on);
-  store.ownIs({ selfDeaf: on, selfMute: device.muted() });
+  batch(() => {
+    device.setDeafened(on);
+    copyFlags();
+  });
   tellFlags(on);
 }
 
+function copyFlags(): void {
+  store.ownIs({ selfMute: device.muted(), selfDeaf: device.deafened() });
+}
+
+/** Apply a mute or deafen that another tab has stored. */
+function followOtherTab(): void {
+  const hasDeafChanged = store.own.selfDeaf !== device.deafened();
+  if (store.own.phase === "none" || (!hasDeafChanged && store.own.selfMute === device.muted())) return;
+  // A shortcut in that tab may arrive once more, from the companion.
+  claimToggle(hasDeafChanged ? "deafen" : "mute", "shortcut");
+  copyFlags();
+  tellFlags(hasDeafChanged ? device.deafened() : device.muted());
+}
+
 function tellFlags(off: boolean): void {
-  if (store.own.phase === "none" || store.own.phase === "failed") return;
+  if (!store.isInCall()) return;
   playSound(off ? "mute" : "unmute");
   syncFlags();
 }
@@ -295,6 +325,7 @@ async function connect(server: store.Server): Promise<void> {
   if (store.own.rejoinSessionId && voice.channel_id !== channelId) room.setMoved({ from: channelId, to: voice.channel_id });
   sessionId = voice.session_id;
   store.ownIs({ rejoinSessionId: sessionId });
+  device.setBrowserSessionId(sessionId);
   room.roomBegan();
   store.ownIs({ phase: "connecting", reconnected: store.own.again, channelId: voice.channel_id, failure: null, quality: null });
   const Talk = (await loadTalk().catch(() => null))?.Talk;
@@ -361,6 +392,10 @@ createRoot(() => {
     currentTalk()?.wish(next);
   });
   createEffect(reportListed);
+  createEffect(on([device.muted, device.deafened], followOtherTab, { defer: true }));
+  createEffect(on(missingAnswer, (failure) => failure && hangUp(failure)));
+  // Somebody calls back, which replaces what is left of the last call.
+  createEffect(() => store.own.phase === "failed" && store.ringing().includes(store.own.channelId ?? "") && leave());
   // The voice state has ended, or belongs to another tab now.
   createEffect(
     on(

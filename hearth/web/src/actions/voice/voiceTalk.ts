@@ -1,14 +1,16 @@
 // The person's current voice connection, what it is told about the device, and the push-to-talk keys.
 import { encodersFor } from "../../core/voice/quality.ts";
 import type { Channel, Id, VoiceState } from "../../core/api/types.ts";
+import { voice as text } from "../../i18n/voice.ts";
 import { isPrivate, may } from "../../store/guilds/channels.ts";
 import { isBlocked, relationships } from "../../store/users/relationships.ts";
-import { isMuted, isStage, myChannel, myVoice, own, silenced } from "../../store/voice/voice.ts";
+import { isInCall, isMuted, isStage, myChannel, myVoice, own, silenced } from "../../store/voice/voice.ts";
 import * as device from "../../store/voice/voiceDevice.ts";
-import { watchedUsers } from "../../store/voice/voiceRoom.ts";
+import { setNotice, watchedUsers } from "../../store/voice/voiceRoom.ts";
 import type { Sound } from "../../voice/sounds.ts";
 import type { Talk, Wishes } from "../../voice/talk.ts";
 import { command } from "../users/session.ts";
+import { listenToTalkKeys } from "./talkKeys.ts";
 
 let talk: Talk | null = null;
 /** The codes of the push-to-talk keys that are held. */
@@ -36,7 +38,7 @@ export const usesPushToTalk = (): boolean =>
 const isSilent = (): boolean => isMuted() || silenced() || Boolean(myVoice()?.mute);
 
 /** Return whether the user is in a call in which neither they nor the community has muted them. */
-export const canBeHeard = (): boolean => own.phase !== "none" && own.phase !== "failed" && !isSilent();
+export const canBeHeard = (): boolean => isInCall() && !isSilent();
 
 const mayTakePriority = (): boolean => may(myChannel(), "PRIORITY_SPEAKER");
 
@@ -83,9 +85,7 @@ export function holdRemotely(until: number): void {
 
 /** Open or close the microphone with the button that replaces the key on a touch screen. */
 export function holdToTalk(isHeld: boolean): void {
-  if (isHeld) held.add("button");
-  else held.delete("button");
-  talk?.wish(wishes());
+  hold("button", isHeld);
 }
 
 export function playSound(which: Sound): void {
@@ -117,22 +117,19 @@ export function differs(voice: VoiceState): boolean {
   return voice.self_mute !== isMuted() || voice.self_deaf !== selfDeaf || voice.self_video !== (camera !== null);
 }
 
-/** Return whether a key types text into a field. */
-function writing(event: KeyboardEvent): boolean {
-  const target = event.target as HTMLElement | null;
-  return event.key.length === 1 && (target?.matches?.("input, textarea, [contenteditable]") ?? false);
+function hold(code: string, isHeld: boolean): void {
+  if (held.has(code) === isHeld) return;
+  if (isHeld) held.add(code);
+  else held.delete(code);
+  talk?.wish(wishes());
 }
 
 if (typeof addEventListener === "function") {
-  addEventListener("keydown", (event) => {
-    if (held.has(event.code) || !talkKeys().includes(event.code) || writing(event)) return;
-    held.add(event.code);
-    talk?.wish(wishes());
+  listenToTalkKeys({
+    codes: talkKeys,
+    isHeld: (code) => held.has(code),
+    hold,
+    blocked: () => usesPushToTalk() && setNotice(text.notes.typing),
   });
-  addEventListener("keyup", (event) => held.delete(event.code) && talk?.wish(wishes()));
-  addEventListener("blur", () => {
-    if (!held.size) return;
-    held.clear();
-    talk?.wish(wishes());
-  });
+  addEventListener("blur", () => held.forEach((code) => hold(code, false)));
 }

@@ -6,6 +6,7 @@ import { findStreamInput, isCompanionDevice } from "../../core/voice/streamAudio
 import { reasonOf } from "../../core/api/refusal.ts";
 import { voice as text } from "../../i18n/voice.ts";
 import { may } from "../../store/guilds/channels.ts";
+import { watchOtherTabs } from "../../store/shell/kept.ts";
 import { isStage, myChannel, own, ownIs, silenced } from "../../store/voice/voice.ts";
 import { blur, camera, setBlur, setCamera, setStreamQuality, streamInput, streamQuality } from "../../store/voice/voiceDevice.ts";
 import { popped, setNotice, setPopped, setStreamedDevice, setUnblurredCamera, setWatched, watched, watchNothing } from "../../store/voice/voiceRoom.ts";
@@ -49,11 +50,13 @@ async function explainSilence(message: string): Promise<void> {
 function followStreamInput(screen: MediaStream): void {
   function changed(input?: { name: string }): void {
     if (own.screen !== screen) return;
-    setStreamedDevice(input && !isCompanionDevice(input.name) ? input.name : "");
+    setStreamedDevice(input && !isCompanionDevice(input.name) ? { name: input.name } : null);
     void currentTalk()?.show("screen", screen);
   }
-  const listener = { changed, notify: setNotice };
-  onCleanup(() => setStreamedDevice(""));
+  const refused = (input: { name: string }) => own.screen === screen && setStreamedDevice({ name: input.name, isRefused: true });
+  const listener = { changed, refused, notify: setNotice };
+  createEffect(on(streamInput, () => setStreamedDevice((device) => (device?.isRefused ? null : device))));
+  onCleanup(() => setStreamedDevice(null));
   const loading = import("../../voice/streamAudio.ts").then(({ StreamAudio }) => new StreamAudio(screen, listener));
   createEffect(on(streamInput, (choice) => void loading.then((audio) => audio.choose(choice))));
   onCleanup(() => void loading.then((audio) => audio.close()));
@@ -197,6 +200,14 @@ function want(): void {
   const shown = { ...onPage.floating, ...onPage.room };
   currentTalk()?.want(apart?.ssrc ? { ...shown, [apart.ssrc]: Math.max(shown[apart.ssrc] ?? 0, apart.pixels) } : shown);
 }
+
+/** Apply a setting that another tab has changed, if the video doesn't follow it by itself. */
+function followOtherTab(setting: string): void {
+  if (setting === "blur" && own.camera) changeBlur(blur()).catch(recheckBlur);
+  if (setting === "streamQuality" && own.screen) changeStreamQuality({}).catch((error: unknown) => setNotice(reasonOf(error)));
+}
+
+watchOtherTabs(() => "voice.", followOtherTab);
 
 createRoot(() => {
   createEffect(on(popped, want, { defer: true }));

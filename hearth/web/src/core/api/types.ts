@@ -140,6 +140,8 @@ export interface Call {
   channel_id: Id;
   /** IDs of the people whose clients ring. */
   ringing: Id[];
+  /** Why the ringing has stopped: the last person has reacted, or hasn't in time. */
+  stoppedBy?: "user" | "timeout";
 }
 
 export interface Emoji {

@@ -8,6 +8,8 @@ export interface SavedCall {
   userId: Id;
   channelId: Id;
   voiceSessionId?: string;
+  /** The voice session to continue. A call that hadn't connected yet has none. */
+  rejoinSessionId?: string;
   muted: boolean;
   deafened: boolean;
   /** The users whose streams were being watched. */

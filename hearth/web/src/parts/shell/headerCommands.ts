@@ -12,7 +12,7 @@ import { threadLinks } from "../../i18n/threadLinks.ts";
 import { inboxCount } from "../../store/notifications/counts.ts";
 import { chatting, pane, panel, place, setChatting, setPane, setPanel } from "../../store/shell/place.ts";
 import { membersOpen, setMembersOpen } from "../../store/shell/prefs.ts";
-import { calls, own } from "../../store/voice/voice.ts";
+import { callChannelId, calls } from "../../store/voice/voice.ts";
 import type { IconName } from "../../ui/Icon.tsx";
 import { narrow, tight } from "../../ui/media.ts";
 import { navigate } from "../../ui/router.ts";
@@ -66,7 +66,7 @@ export function headerCommands(channel: Channel | undefined): HeaderCommand[] {
   // A phone's arrow leads to where the user came from, which may not be the thread's channel.
   const parent = narrow() && isThread(channel) && channels[channel.parent_id ?? ""];
   if (parent) add(Rank.MENU_ONLY, "hash", signedName(parent), () => navigate(`/channels/${guildId}/${parent.id}`));
-  if (isPrivate(channel) && may(channel, "CONNECT") && own.channelId !== channelId) {
+  if (isPrivate(channel) && may(channel, "CONNECT") && callChannelId() !== channelId) {
     const isRunning = Boolean(calls[channelId]);
     add(Rank.ALWAYS, "phone", isRunning ? text.joinCall : text.call, () => void attempt(() => call(channel, !isRunning)));
     add(Rank.RARE, "camera", isRunning ? text.joinVideo : text.video, () => startVideoCall(channel));

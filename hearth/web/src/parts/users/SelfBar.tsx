@@ -1,7 +1,6 @@
 // The bar below the channel list: own name and status, microphone, headphones and settings.
 import { createSignal, type JSX, Show } from "solid-js";
 import { type OwnStatus, setCustomStatus, setStatus } from "../../actions/users/presence.ts";
-import { setDeafened, setMuted } from "../../actions/voice/voice.ts";
 import { people } from "../../i18n/people.ts";
 import { profile } from "../../i18n/profile.ts";
 import { shell } from "../../i18n/shell.ts";
@@ -9,13 +8,13 @@ import { me, myId, seemsConnected, session } from "../../store/users/session.ts"
 import { settings } from "../../store/users/settings.ts";
 import { userName } from "../../store/users/users.ts";
 import { waysIn } from "../../store/users/waysIn.ts";
-import { isMuted } from "../../store/voice/voice.ts";
-import { deafened, muted } from "../../store/voice/voiceDevice.ts";
 import { StatusSign } from "../../ui/Avatar.tsx";
 import { IconButton } from "../../ui/Button.tsx";
 import { below, Menu, type MenuItem, type Spot } from "../../ui/Menu.tsx";
 import { navigate } from "../../ui/router.ts";
 import { attempt } from "../../ui/toast.tsx";
+import { AudioButton } from "../voice/AudioButton.tsx";
+import { headphonesControl, microphoneControl } from "../voice/audioControls.ts";
 import { createCallMenu } from "../voice/menuTrigger.tsx";
 import { addDevice } from "./addDevice.ts";
 import { CustomStatus } from "./CustomStatus.tsx";
@@ -23,8 +22,6 @@ import { openDialog } from "../shell/dialogs.ts";
 import { Face } from "./Face.tsx";
 import { copyIdItem } from "../shell/copyId.ts";
 import styles from "./SelfBar.module.css";
-
-const micOff = () => muted() || deafened() || isMuted();
 
 const text = shell.status;
 
@@ -69,8 +66,8 @@ export function SelfBar(): JSX.Element {
           </Show>
         </span>
       </button>
-      <IconButton {...inputMenu.handlers} icon={micOff() ? "micOff" : "mic"} class={micOff() ? styles.off : undefined} label={micOff() ? shell.unmute : shell.mute} tip="above" onClick={() => setMuted(!micOff())} />
-      <IconButton {...outputMenu.handlers} icon={deafened() ? "earsOff" : "ears"} class={deafened() ? styles.off : undefined} label={deafened() ? shell.undeafen : shell.deafen} tip="above" onClick={() => setDeafened(!deafened())} />
+      <AudioButton {...inputMenu.handlers} control={microphoneControl()} tip="above" />
+      <AudioButton {...outputMenu.handlers} control={headphonesControl()} tip="above" />
       <IconButton icon="gear" label={shell.settings} tip="above" onClick={() => navigate("/settings")} />
       <Show when={menu()}>{(at) => <Menu label={text.own} at={at()} items={[...statusItems(), ...accountItems()]} onClose={() => setMenu(null)} />}</Show>
       <inputMenu.Host />

@@ -5,7 +5,7 @@ import type { Id } from "../../core/api/types.ts";
 import { friends } from "../../i18n/friends.ts";
 import { channels } from "../../store/guilds/channels.ts";
 import { setPane } from "../../store/shell/place.ts";
-import { calls, own } from "../../store/voice/voice.ts";
+import { callChannelId, calls } from "../../store/voice/voice.ts";
 import { navigate } from "../../ui/router.ts";
 import { attempt, say } from "../../ui/toast.tsx";
 import { closeDialog } from "../shell/dialogs.ts";
@@ -32,7 +32,7 @@ export function callUser(id: Id): void {
     const channelId = await openDm([id]);
     goTo(`/channels/@me/${channelId}`);
     const channel = channels[channelId];
-    if (channel && own.channelId !== channelId) await call(channel, !calls[channelId]);
+    if (channel && callChannelId() !== channelId) await call(channel, !calls[channelId]);
   });
 }
 

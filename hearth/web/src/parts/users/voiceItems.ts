@@ -6,7 +6,7 @@ import { userProfile } from "../../i18n/userProfile.ts";
 import { voiceCard as text } from "../../i18n/voiceCard.ts";
 import { channelName, channels, channelTree, isVoice, may } from "../../store/guilds/channels.ts";
 import { myId } from "../../store/users/session.ts";
-import { homeOf, isSpeaker, isStage, myChannel, own, voiceOf } from "../../store/voice/voice.ts";
+import { homeOf, myChannel, own, stageRoleOf, voiceOf } from "../../store/voice/voice.ts";
 import { changeVolume, volumeOf } from "../../store/voice/voiceDevice.ts";
 import { attempt } from "../../ui/toast.tsx";
 import type { Section } from "../shell/sections.ts";
@@ -47,16 +47,23 @@ function volumeItems(id: Id): Section {
   ];
 }
 
+function stageItems(channel: Channel, state: VoiceState): Section {
+  const role = stageRoleOf(state);
+  if (!role) return [];
+  const setSpeaking = (on: boolean) => () => void attempt(() => letSpeak(channel, state.user_id, on));
+  if (role === "speaker") return [{ text: text.toAudience, icon: "down", run: setSpeaking(false) }];
+  if (role === "invited") return [{ text: text.withdrawInvitation, icon: "close", run: setSpeaking(false) }];
+  const items: Section = [{ text: text.inviteToSpeak, icon: "mic", run: setSpeaking(true) }];
+  if (role === "asked") items.push({ text: text.declineRequest, icon: "close", run: setSpeaking(false) });
+  return items;
+}
+
 function moderatorItems(guildId: Id, channel: Channel, state: VoiceState): Section {
   const { user_id: id, mute, deaf } = state;
   const change = (to: Parameters<typeof moderateVoice>[2]) => () => void attempt(() => moderateVoice(guildId, id, to));
   const items: Section = [];
   if (may(channel, "MUTE_MEMBERS")) {
-    if (isStage(channel) && id !== myId()) {
-      const speaks = isSpeaker(state);
-      const run = () => void attempt(() => letSpeak(channel, id, !speaks));
-      items.push({ text: speaks ? text.toAudience : text.inviteToSpeak, icon: speaks ? "down" : "mic", run });
-    }
+    if (id !== myId()) items.push(...stageItems(channel, state));
     items.push({ text: text.muteForAll, toggle: true, checked: mute, run: change({ mute: !mute }) });
   }
   if (may(channel, "DEAFEN_MEMBERS")) {

@@ -1,6 +1,6 @@
 // The bar below a call: connection quality, microphone, camera, screen, headphones, leaving and full screen.
 import { type JSX, Show } from "solid-js";
-import { leave, retryMicrophone, setDeafened, setMuted } from "../../actions/voice/voice.ts";
+import { leave } from "../../actions/voice/voice.ts";
 import { setCameraOn, setScreenOn } from "../../actions/voice/voiceVideo.ts";
 import type { Channel } from "../../core/api/types.ts";
 import { call } from "../../i18n/call.ts";
@@ -12,6 +12,7 @@ import { IconButton } from "../../ui/Button.tsx";
 import type { IconName } from "../../ui/Icon.tsx";
 import { narrow, touch } from "../../ui/media.ts";
 import { attempt } from "../../ui/toast.tsx";
+import { headphonesControl, microphoneControl } from "./audioControls.ts";
 import { FlipCameraButton } from "./FlipCameraButton.tsx";
 import { offersScreen } from "./offersScreen.ts";
 import { Quality } from "./Quality.tsx";
@@ -25,7 +26,6 @@ interface SplitButtonProps {
   icon: IconName;
   label: string;
   state?: "live" | "off";
-  disabled?: boolean;
   opensMenu?: boolean;
   onClick: (button: Element) => void;
 }
@@ -39,7 +39,6 @@ function SplitButton(props: SplitButtonProps): JSX.Element {
         icon={props.icon}
         label={props.label}
         tip="above"
-        disabled={props.disabled}
         aria-haspopup={props.opensMenu ? "menu" : undefined}
         onClick={(event) => props.onClick(event.currentTarget)}
       />
@@ -60,22 +59,12 @@ function SplitButton(props: SplitButtonProps): JSX.Element {
 }
 
 function SpeakerControls(props: { channel: Channel }): JSX.Element {
-  const allowed = (permission: "SPEAK" | "STREAM") => isPrivate(props.channel) || may(props.channel, permission);
+  const mayStream = () => isPrivate(props.channel) || may(props.channel, "STREAM");
   const shareMenu = createCallMenu("share");
-  const muted = () => own.selfMute || own.selfDeaf;
-  const unavailable = () => own.deafMic !== null && !muted();
-  const muteLabel = () => (muted() ? voice.unmute : voice.mute);
   return (
     <>
-      <SplitButton
-        menu="inputs"
-        icon={muted() || unavailable() ? "micOff" : "mic"}
-        label={unavailable() ? room.noMicrophone : muteLabel()}
-        state={muted() || unavailable() ? "off" : undefined}
-        disabled={!allowed("SPEAK")}
-        onClick={() => (unavailable() ? retryMicrophone() : setMuted(!muted()))}
-      />
-      <Show when={allowed("STREAM")}>
+      <SplitButton menu="inputs" {...microphoneControl()} />
+      <Show when={mayStream()}>
         <SplitButton
           menu="cameras"
           icon={own.camera ? "camera" : "cameraOff"}
@@ -85,7 +74,7 @@ function SpeakerControls(props: { channel: Channel }): JSX.Element {
         />
         <FlipCameraButton class={styles.flip} />
       </Show>
-      <Show when={allowed("STREAM") && offersScreen()}>
+      <Show when={mayStream() && offersScreen()}>
         <SplitButton
           menu="stream"
           icon="screen"
@@ -108,13 +97,7 @@ export function Controls(props: { channel: Channel; fullScreen: boolean; onFullS
         <Show when={isStage(props.channel)} fallback={<SpeakerControls channel={props.channel} />}>
           <StageControls channel={props.channel} speaks={<SpeakerControls channel={props.channel} />} />
         </Show>
-        <SplitButton
-          menu="outputs"
-          icon={own.selfDeaf ? "earsOff" : "ears"}
-          label={own.selfDeaf ? voice.undeafen : voice.deafen}
-          state={own.selfDeaf ? "off" : undefined}
-          onClick={() => setDeafened(!own.selfDeaf)}
-        />
+        <SplitButton menu="outputs" {...headphonesControl()} />
         <IconButton icon="hangUp" label={voice.disconnect} tip="above" class={styles.leave} onClick={leave} />
       </div>
       <Show when={own.phase === "connected"}>

@@ -1,13 +1,13 @@
-// The buttons that show what the user sends in a call, and stop it.
+// The buttons that show what the user sends in a call, and stop it. Headphones appear while the user can't hear.
 import { type JSX, Show } from "solid-js";
-import { setMuted } from "../../actions/voice/voice.ts";
 import { setCameraOn, setScreenOn } from "../../actions/voice/voiceVideo.ts";
 import { room } from "../../i18n/room.ts";
-import { voice as text } from "../../i18n/voice.ts";
-import { isMuted, own } from "../../store/voice/voice.ts";
+import { own } from "../../store/voice/voice.ts";
 import { IconButton } from "../../ui/Button.tsx";
 import { keepFocus } from "../../ui/focus.ts";
 import { attempt } from "../../ui/toast.tsx";
+import { AudioButton } from "./AudioButton.tsx";
+import { headphonesControl, microphoneControl } from "./audioControls.ts";
 import styles from "./LiveControls.module.css";
 
 export function LiveControls(): JSX.Element {
@@ -29,12 +29,10 @@ export function LiveControls(): JSX.Element {
           onClick={() => void attempt(() => setCameraOn(false))}
         />
       </Show>
-      <IconButton
-        icon={isMuted() ? "micOff" : "mic"}
-        label={isMuted() ? text.unmute : text.mute}
-        data-state={isMuted() ? "off" : undefined}
-        onClick={() => setMuted(!isMuted())}
-      />
+      <AudioButton control={microphoneControl()} />
+      <Show when={headphonesControl().icon === "earsOff"}>
+        <AudioButton control={headphonesControl()} />
+      </Show>
     </div>
   );
 }

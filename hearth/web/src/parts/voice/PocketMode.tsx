@@ -4,7 +4,7 @@ import { canBeHeard, usesPushToTalk } from "../../actions/voice/voiceTalk.ts";
 import { setCameraOn } from "../../actions/voice/voiceVideo.ts";
 import { call } from "../../i18n/call.ts";
 import { voice } from "../../i18n/voice.ts";
-import { own } from "../../store/voice/voice.ts";
+import { isInCall, own } from "../../store/voice/voice.ts";
 import { coverPage } from "../../ui/cover.ts";
 import { Icon } from "../../ui/Icon.tsx";
 import { attempt } from "../../ui/toast.tsx";
@@ -18,7 +18,6 @@ const text = call.pocket;
 /** It outlasts the call, or the page would take touches inside the pocket. The screen can then sleep. */
 export default function PocketMode(): JSX.Element {
   let dialog!: HTMLDialogElement;
-  const isInCall = () => own.phase !== "none" && own.phase !== "failed";
   const isOpen = () => canBeHeard() && !usesPushToTalk();
   const unlock = () => setInPocket(false);
   coverPage();

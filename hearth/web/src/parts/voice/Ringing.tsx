@@ -1,5 +1,5 @@
-// An incoming call, with buttons to answer or decline it.
-import { createSignal, For, type JSX, onCleanup, Show } from "solid-js";
+// The cards that wait for an answer on every screen: incoming calls, and what a stage asks.
+import { createSignal, For, type JSX, onCleanup, Show, Suspense } from "solid-js";
 import { Portal } from "solid-js/web";
 import { decline } from "../../actions/voice/voice.ts";
 import type { Id } from "../../core/api/types.ts";
@@ -7,10 +7,14 @@ import { ringing as text } from "../../i18n/ringing.ts";
 import { channelName, channels } from "../../store/guilds/channels.ts";
 import { ringing, voicesIn } from "../../store/voice/voice.ts";
 import { Button } from "../../ui/Button.tsx";
+import { lazy } from "../../ui/loading/lazy.ts";
 import { attempt } from "../../ui/toast.tsx";
 import { Face } from "../users/Face.tsx";
 import { answerCall } from "./showCall.ts";
+import { hasStagePrompt, joinedStage } from "./stagePrompts.ts";
 import styles from "./Ringing.module.css";
+
+const StageCard = lazy(() => import("./StageCard.tsx"));
 
 export function Ringing(): JSX.Element {
   // Everything outside a modal dialog or a full-screen element is inert, so the cards move into it.
@@ -31,6 +35,9 @@ export function Ringing(): JSX.Element {
         <Portal mount={mount} ref={(wrapper) => (wrapper.style.display = "contents")}>
           <div ref={show} popover="manual" data-ringing class={styles.calls}>
             <For each={ringing()}>{(id) => <Card id={id} />}</For>
+            <Suspense>
+              <Show when={hasStagePrompt() && joinedStage()}>{(stage) => <StageCard stage={stage()} />}</Show>
+            </Suspense>
           </div>
         </Portal>
       )}

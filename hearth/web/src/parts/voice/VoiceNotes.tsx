@@ -7,7 +7,7 @@ import { voice as text } from "../../i18n/voice.ts";
 import { voiceDevices } from "../../i18n/voiceDevices.ts";
 import { chatting, place } from "../../store/shell/place.ts";
 import { session } from "../../store/users/session.ts";
-import { restriction } from "../../store/voice/restriction.ts";
+import { restriction, speakingRestriction } from "../../store/voice/restriction.ts";
 import { callStatus } from "../../store/voice/status.ts";
 import { own } from "../../store/voice/voice.ts";
 import { chosenNoise, music, plainNoise } from "../../store/voice/voiceDevice.ts";
@@ -38,6 +38,15 @@ export function stayWords(): string {
 /** Return whether the page shows the person's own room, which has all details. */
 export const roomInSight = (): boolean => place().channel === own.channelId && !(chatting() && narrow());
 
+/** Return whether viewers hear the stream's input device. The choice may be weeks old, and the device a microphone. */
+export function streamAudioWords(): string {
+  const device = streamedDevice();
+  if (!device) return "";
+  const { isDefault, blocked, live } = voiceDevices.streamInput;
+  if (device.isRefused) return isDefault({ device: device.name });
+  return (speakingRestriction() ? blocked : live)({ device: device.name });
+}
+
 /** `more` is shown beside the buttons that solve a failure. */
 export function VoiceNotes(props: { more?: JSX.Element }): JSX.Element {
   return (
@@ -46,13 +55,13 @@ export function VoiceNotes(props: { more?: JSX.Element }): JSX.Element {
         <Match when={own.failure}>
           {(failure) => (
             <div class={styles.note} data-note="failure">
-              <p>
+              <p role="status">
                 <b>{failure().text}</b> {failure().way}
               </p>
               <div class={styles.ways}>
                 <Show when={failure().again}>
                   <Button kind="primary" onClick={retry}>
-                    {text.notes.again}
+                    {failure().unanswered ? text.notes.callAgain : text.notes.again}
                   </Button>
                 </Show>
                 <Show when={failure().check}>
@@ -111,9 +120,9 @@ export function VoiceNotes(props: { more?: JSX.Element }): JSX.Element {
           <p>{text.notes.noise}</p>
         </div>
       </Show>
-      <Show when={streamedDevice()}>
+      <Show when={streamAudioWords()}>
         <div class={styles.note} data-note="stream">
-          <p>{voiceDevices.streamInput.live({ device: streamedDevice() })}</p>
+          <p role="status">{streamAudioWords()}</p>
         </div>
       </Show>
       <Show when={music() && canBeHeard() && !usesPushToTalk()}>

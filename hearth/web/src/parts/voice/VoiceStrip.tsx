@@ -4,6 +4,7 @@ import { leave } from "../../actions/voice/voice.ts";
 import { voice as text } from "../../i18n/voice.ts";
 import { channelName } from "../../store/guilds/channels.ts";
 import { place } from "../../store/shell/place.ts";
+import { hearingRestriction, speakingRestriction } from "../../store/voice/restriction.ts";
 import { callStatus } from "../../store/voice/status.ts";
 import { myChannel, own } from "../../store/voice/voice.ts";
 import { IconButton } from "../../ui/Button.tsx";
@@ -26,6 +27,10 @@ export default function VoiceStrip(): JSX.Element {
 }
 
 export function CallBar(): JSX.Element {
+  const reason = () => {
+    if (!own.failure) return hearingRestriction() || speakingRestriction();
+    return own.failure.text === text.disconnected.title ? own.failure.way : own.failure.text;
+  };
   return (
     <section class={styles.strip} aria-label={text.strip} data-call-controls>
       <a href={`/channels/${own.guildId ?? "@me"}/${own.channelId}`} onClick={(event) => { follow(event); uncoverCall(); }} data-state={callStatus()}>
@@ -34,6 +39,9 @@ export function CallBar(): JSX.Element {
         </Show>
         <span class="cut">
           <b>{stayWords()}</b> · {channelName(myChannel() ?? { id: "0", type: 2, name: text.deletedChannel })}
+          <Show when={reason()}>
+            <span class={`cut ${styles.reason}`}>{reason()}</span>
+          </Show>
         </span>
       </a>
       <Show when={own.phase !== "failed"}>

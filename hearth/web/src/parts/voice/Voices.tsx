@@ -1,11 +1,12 @@
 // The people in a voice channel, listed below its name.
-import { For, type JSX, Show, Suspense } from "solid-js";
+import { For, Index, type JSX, Show, Suspense } from "solid-js";
 import { join } from "../../actions/voice/voice.ts";
 import type { Channel, VoiceState } from "../../core/api/types.ts";
 import { call } from "../../i18n/call.ts";
 import { voice } from "../../i18n/voice.ts";
 import { nameIn } from "../../store/guilds/guilds.ts";
 import { myId } from "../../store/users/session.ts";
+import { marksOf } from "../../store/voice/signs.ts";
 import { audienceOf, canJoin, isStage, own, speakersIn } from "../../store/voice/voice.ts";
 import { isSpeaking, room, watchUser } from "../../store/voice/voiceRoom.ts";
 import { Icon } from "../../ui/Icon.tsx";
@@ -19,14 +20,15 @@ import ChannelStatus from "./ChannelStatus.tsx";
 
 const text = voice.people;
 
-/** Return whether somebody cannot be heard, or cannot hear. */
-export const isMuted = (one: VoiceState) => one.mute || one.self_mute || one.suppress;
-export const isDeaf = (one: VoiceState) => one.deaf || one.self_deaf;
+/** The signs of somebody who can't be heard, or can't hear. `voiceWords` has their labels. */
+export function Marks(props: { voice: VoiceState; size: number; moderatorClass?: string }): JSX.Element {
+  return <Index each={marksOf(props.voice)}>{(mark) => <Icon name={mark().icon} size={props.size} class={mark().isByModerator ? props.moderatorClass : undefined} />}</Index>;
+}
 
 /** Return the state of a person for screen readers, to follow their name. */
 export function voiceWords(one: VoiceState): string {
   const words = [
-    isDeaf(one) ? text.deafened : isMuted(one) ? text.muted : "",
+    ...marksOf(one).map((mark) => mark.label),
     one.self_video ? text.camera : "",
     sharing(one) ? text.screen : "",
   ];
@@ -75,9 +77,7 @@ export function Voices(props: { channel: Channel }): JSX.Element {
                 <Show when={one.self_video}>
                   <Icon name="camera" size={16} />
                 </Show>
-                <Show when={isMuted(one) || isDeaf(one)}>
-                  <Icon name={isDeaf(one) ? "earsOff" : "micOff"} size={16} class={one.mute || one.deaf ? styles.forced : undefined} />
-                </Show>
+                <Marks voice={one} size={16} moderatorClass={styles.forced} />
               </button>
               <Show when={sharing(one)}>
                 <button type="button" class={styles.watch} aria-label={call.watch({ name: nameIn(props.channel.guild_id, one.user_id) })} onClick={() => watchStream(one)}>

@@ -77,6 +77,22 @@ export function remembered<T>(name: string, first: T): [Accessor<T>, (next: T) =
   ];
 }
 
+/** Create a stored signal that follows the other tabs, without a timer that a hidden tab would delay. */
+export function sharedByTabs<T>(name: string, first: T): [Accessor<T>, (next: T) => void] {
+  const [value, set] = createSignal<T>(read(name, first));
+  resets.set(name, () => set(() => first));
+  globalThis.addEventListener?.("storage", ({ key }) => {
+    // A log-out removes the value, which is nobody's choice.
+    const stored = key === PREFIX + name ? read<T | null>(name, null) : null;
+    if (stored !== null) set(() => stored);
+  });
+  function change(next: T): void {
+    set(() => next);
+    keep(name, next);
+  }
+  return [value, change];
+}
+
 /** Remove all stored values except `kept`, at a log-out. */
 export function forget(...kept: string[]): void {
   // The next person who logs in on this page must not see them either.

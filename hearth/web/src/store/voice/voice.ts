@@ -7,7 +7,8 @@ import type { Quality } from "../../voice/quality.ts";
 import { channels, isPrivate, may } from "../guilds/channels.ts";
 import type { Reducers } from "../events.ts";
 import { guilds, nameIn, noteMember } from "../guilds/guilds.ts";
-import { myId } from "../users/session.ts";
+import { myId, session } from "../users/session.ts";
+import { browserSessionId } from "./voiceDevice.ts";
 import { popped, roomEnded, setPopped, watchNothing } from "./voiceRoom.ts";
 
 /** Guild or private channel → user → voice state. */
@@ -95,6 +96,16 @@ export const isSpeaker = (one: VoiceState): boolean => !one.suppress && one.requ
 export const isInvited = (one: VoiceState): boolean => !one.suppress && one.request_to_speak_timestamp !== null;
 export const hasAsked = (one: VoiceState): boolean => one.suppress && one.request_to_speak_timestamp !== null;
 
+export type StageRole = "speaker" | "invited" | "asked" | "listener";
+
+/** Return somebody's role on a stage, or undefined in any other channel. */
+export function stageRoleOf(one: VoiceState): StageRole | undefined {
+  if (channels[one.channel_id ?? ""]?.type !== ChannelType.STAGE) return undefined;
+  if (isSpeaker(one)) return "speaker";
+  if (isInvited(one)) return "invited";
+  return hasAsked(one) ? "asked" : "listener";
+}
+
 /** Return everyone who can be heard. On a stage these are the speakers. */
 export function speakersIn(channel: Channel): VoiceState[] {
   const all = voicesIn(channel);
@@ -151,6 +162,24 @@ export function allMyVoices(): VoiceState[] {
   return Object.values(states).flatMap((home) => home[myId()] ?? []);
 }
 
+/** Return whether this tab has a call, or is joining one. */
+export const isInCall = (): boolean => own.phase !== "none" && own.phase !== "failed";
+
+/** Return the channel of this tab's call. A call that has failed has none. */
+export const callChannelId = (): Id | null => (isInCall() ? own.channelId : null);
+
+/** Return the user's voice state, whichever tab or device has the call. Offline, only this tab's call is known. */
+export function currentVoice(): VoiceState | undefined {
+  if (isInCall()) return myVoice();
+  return session.connection === "ready" ? allMyVoices()[0] : undefined;
+}
+
+/** Return the user's voice state if their call is beyond the reach of this browser's controls. */
+export function voiceOnOtherDevice(): VoiceState | undefined {
+  const voice = isInCall() ? undefined : currentVoice();
+  return voice?.session_id === browserSessionId() ? undefined : voice;
+}
+
 /** Return whether a channel is full for the person. */
 export function isFull(channel: Channel): boolean {
   if (channel.creates_rooms || channel.temporary?.creator_id === myId()) return false;
@@ -165,7 +194,7 @@ export function canJoin(channel: Channel): boolean {
 
 /** Return the private channels in which somebody calls the person. */
 export function ringing(): Id[] {
-  return Object.values(calls).filter((call) => call.ringing.includes(myId()) && call.channel_id !== own.channelId).map((call) => call.channel_id);
+  return Object.values(calls).filter((call) => call.ringing.includes(myId()) && call.channel_id !== callChannelId()).map((call) => call.channel_id);
 }
 
 // Changes by actions
@@ -263,8 +292,9 @@ export const reducers: Reducers = {
     setCalls(d.channel_id, { channel_id: d.channel_id, ringing: d.ringing });
     for (const state of d.voice_states ?? []) note({ ...state, guild_id: null });
   },
-  CALL_UPDATE(d: Call) {
-    setCalls(d.channel_id, { channel_id: d.channel_id, ringing: d.ringing });
+  CALL_UPDATE(d: Call & { missed?: Id[] }) {
+    const cause = d.missed?.length ? "timeout" : "user";
+    setCalls(d.channel_id, { channel_id: d.channel_id, ringing: d.ringing, stoppedBy: d.ringing.length ? undefined : cause });
   },
   CALL_DELETE(d: { channel_id: Id }) {
     setCalls(produce((all) => void delete all[d.channel_id]));

@@ -159,5 +159,5 @@ export function hasLeft(userId: Id): void {
   hasStreams(userId, []);
 }
 
-/** The name of the device that the user's stream takes its sound from, if it could be a microphone. */
-export const [streamedDevice, setStreamedDevice] = createSignal("");
+/** The device that the user's stream takes its sound from, if it could be a microphone, or one that it has refused. */
+export const [streamedDevice, setStreamedDevice] = createSignal<{ name: string; isRefused?: true } | null>(null);

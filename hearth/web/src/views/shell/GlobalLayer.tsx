@@ -20,6 +20,7 @@ import styles from "./GlobalLayer.module.css";
 import { CallStrip } from "../../parts/shell/CoverStrips.tsx";
 import { isInPocket, setInPocket } from "../../parts/voice/pocket.ts";
 import { Ringing } from "../../parts/voice/Ringing.tsx";
+import { hasStagePrompt } from "../../parts/voice/stagePrompts.ts";
 import { hasWaitingChanges, sendUnfinished } from "../../actions/messages/unfinished.ts";
 import { playback, stopPlayback } from "../../parts/messages/playback/playback.ts";
 
@@ -83,7 +84,7 @@ export function GlobalLayer(): JSX.Element {
           <MiniPlayer />
         </Suspense>
       </Show>
-      <Show when={ringing().length}>
+      <Show when={ringing().length || hasStagePrompt()}>
         <Ringing />
       </Show>
       <Show when={dialog()?.kind === "keys"}>

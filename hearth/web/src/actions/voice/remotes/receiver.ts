@@ -4,10 +4,10 @@ import { claimToggle } from "../../../core/voice/remotes/duplicates.ts";
 import { DelayDetector, PRESS_MS, RemoteKeys, type RemoteSignal } from "../../../core/voice/remotes/signals.ts";
 import { addStore } from "../../../store/index.ts";
 import { session } from "../../../store/users/session.ts";
-import { own } from "../../../store/voice/voice.ts";
+import { isInCall, own } from "../../../store/voice/voice.ts";
 import { setDeafened, setMuted } from "../voice.ts";
 import { holdRemotely } from "../voiceTalk.ts";
-import { handleStatusRequest, isInCall } from "./reporter.ts";
+import { handleStatusRequest } from "./reporter.ts";
 
 const keys = new RemoteKeys();
 const delays = new DelayDetector();

@@ -3,16 +3,18 @@ import { createEffect, createMemo, createRoot, on } from "solid-js";
 import { request } from "../../../api/client.ts";
 import { deviceNow } from "../../../core/time/serverClock.ts";
 import type { RemoteStatus } from "../../../core/voice/remotes/signals.ts";
-import { isMuted, own } from "../../../store/voice/voice.ts";
+import { speakingRestriction } from "../../../store/voice/restriction.ts";
+import { isInCall, isMuted, own } from "../../../store/voice/voice.ts";
 
 /** How long changes are reported after a request. The server keeps a status equally long. */
 const REPORT_FOR_MS = 8000;
 
 let reportUntil = 0;
 
-export const isInCall = (): boolean => own.phase !== "none" && own.phase !== "failed";
+/** A remote must not show an open microphone that nobody hears. */
+const isSilent = (): boolean => isMuted() || speakingRestriction() !== "";
 
-const status = (): RemoteStatus => ({ in_call: isInCall(), self_mute: isMuted(), self_deaf: own.selfDeaf });
+const status = (): RemoteStatus => ({ in_call: isInCall(), self_mute: isSilent(), self_deaf: own.selfDeaf });
 
 /** Send the status. The server's next request makes up for a lost report. */
 const report = () => void request("PUT", "/voice/remote-status", { body: status(), limited: () => {} }).catch(() => {});

@@ -1,7 +1,7 @@
 // Runs the keyboard shortcuts, on every screen.
 import { onCleanup } from "solid-js";
 import { markChannelAsRead, markGuildAsRead } from "../../notifications/reading.ts";
-import { call, decline, setDeafened, setMuted } from "../../../actions/voice/voice.ts";
+import { call, decline } from "../../../actions/voice/voice.ts";
 import { ChannelType } from "../../../core/api/types.ts";
 import { parsePlace } from "../../../core/guilds/channels/route.ts";
 import { type Command, commandOf, FIXED, type GlobalCommand, pressed } from "../../../core/shell/keys.ts";
@@ -10,8 +10,7 @@ import { claimToggle } from "../../../core/voice/remotes/duplicates.ts";
 import { channels, isPrivate, may } from "../../../store/guilds/channels.ts";
 import { chosenKeys } from "../../../store/shell/keys.ts";
 import { pane, panel, place, setPane, setPanel } from "../../../store/shell/place.ts";
-import { calls, own, ringing } from "../../../store/voice/voice.ts";
-import { deafened, muted } from "../../../store/voice/voiceDevice.ts";
+import { callChannelId, calls, own, ringing } from "../../../store/voice/voice.ts";
 import { touch } from "../../../ui/media.ts";
 import { OPEN } from "../../../ui/open.ts";
 import { navigate, path } from "../../../ui/router.ts";
@@ -19,6 +18,7 @@ import { attempt } from "../../../ui/toast.tsx";
 import { focusComposer, isPanelActive } from "../../messages/composer/active.ts";
 import { searchMessages } from "../../messages/search/EarlySearch.tsx";
 import { timelines } from "../../messages/timeline/controls.ts";
+import { toggleDeafen, toggleMute } from "../../voice/audioControls.ts";
 import { answerCall, showCall } from "../../voice/showCall.ts";
 import { closeDialog, dialog, openDialog } from "../dialogs.ts";
 import { toggleMembers } from "../headerCommands.ts";
@@ -83,7 +83,7 @@ const CONDITIONS: Partial<Record<Command, () => unknown>> = {
   answer: () => channels[ringing()[0] ?? ""],
   call() {
     const channel = openChannel();
-    return channel && isPrivate(channel) && may(channel, "CONNECT") && own.channelId !== channel.id;
+    return channel && isPrivate(channel) && may(channel, "CONNECT") && callChannelId() !== channel.id;
   },
   showCall: callChannel,
   soundboard() {
@@ -134,10 +134,10 @@ const GLOBAL_HANDLERS: Record<GlobalCommand, Handler> = {
     return guildId ? markGuildAsRead(guildId) : markRead();
   },
   mute() {
-    if (claimToggle("mute", "shortcut")) setMuted(!(muted() || deafened()));
+    if (claimToggle("mute", "shortcut")) toggleMute();
   },
   deafen() {
-    if (claimToggle("deafen", "shortcut")) setDeafened(!deafened());
+    if (claimToggle("deafen", "shortcut")) toggleDeafen();
   },
   answer() {
     const channel = channels[ringing()[0] ?? ""];

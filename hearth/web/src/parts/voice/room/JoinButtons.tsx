@@ -31,6 +31,8 @@ export function JoinButtons(props: { channel: Channel }): JSX.Element {
       setMuted(mute);
     }
     void attempt(() => call(props.channel, false));
+    // A join keeps the mute of another device, which this choice overrules.
+    if (hasChoice() && !mute && muted()) setMuted(false);
   }
 
   return (

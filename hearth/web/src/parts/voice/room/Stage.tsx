@@ -9,17 +9,28 @@ import { voiceCard } from "../../../i18n/voiceCard.ts";
 import { may } from "../../../store/guilds/channels.ts";
 import { nameIn } from "../../../store/guilds/guilds.ts";
 import { myId } from "../../../store/users/session.ts";
-import { audienceOf, hasAsked, isInvited, isSpeaker, moderatesStage, stages, voiceOf } from "../../../store/voice/voice.ts";
+import { audienceOf, hasAsked, isInvited, isSpeaker, moderatesStage, stages, voiceOf, voicesIn } from "../../../store/voice/voice.ts";
 import { Button, IconButton } from "../../../ui/Button.tsx";
 import { Icon } from "../../../ui/Icon.tsx";
 import { attempt } from "../../../ui/toast.tsx";
 import { GradualFor } from "../../../ui/Gradual.tsx";
-import { openDialog } from "../../shell/dialogs.ts";
+import { confirm, openDialog } from "../../shell/dialogs.ts";
 import { Face } from "../../users/Face.tsx";
 import { showProfile } from "../../users/profile.ts";
 import styles from "./Stage.module.css";
 
 const text = room.stage;
+
+/** End a stage, after a question if that affects anybody else. */
+function endStage(channel: Channel): void {
+  const stage = stages[channel.id];
+  if (!stage) return;
+  // Another moderator may end it while the question is open, or even start the next one.
+  const { id, topic } = stage;
+  const run = async () => (stages[channel.id]?.id === id ? closeStage(channel.id) : undefined);
+  if (voicesIn(channel).every((voice) => voice.user_id === myId())) void attempt(run);
+  else confirm({ title: text.endTitle({ topic }), text: text.endText, action: text.end, run });
+}
 
 /** The topic, with buttons for moderators to open, change and end the stage. */
 export function StageHead(props: { channel: Channel }): JSX.Element {
@@ -40,7 +51,7 @@ export function StageHead(props: { channel: Channel }): JSX.Element {
         <Show when={manage()}>
           <Show when={stage()} fallback={<Button kind="primary" icon="stage" onClick={edit}>{dialogs.stage.open}</Button>}>
             <IconButton icon="pencil" label={dialogs.stage.change} tip="above" onClick={edit} />
-            <Button onClick={() => void attempt(() => closeStage(props.channel.id))}>{text.end}</Button>
+            <Button onClick={() => endStage(props.channel)}>{text.end}</Button>
           </Show>
         </Show>
       </header>
@@ -74,6 +85,8 @@ function Listener(props: { channel: Channel; state: VoiceState }): JSX.Element {
   const id = () => props.state.user_id;
   const name = () => nameIn(props.channel.guild_id, id());
   const word = () => (hasAsked(props.state) ? text.asks : isInvited(props.state) ? text.invited : "");
+  const canDecide = () => id() !== myId() && may(props.channel, "MUTE_MEMBERS");
+  const setSpeaking = (on: boolean) => void attempt(() => letSpeak(props.channel, id(), on));
   return (
     <li class={styles.listener} data-asks={hasAsked(props.state) || undefined}>
       <button type="button" class={styles.who} data-user={id()} onClick={(event) => showProfile(id(), props.channel.guild_id, event.currentTarget)}>
@@ -91,10 +104,13 @@ function Listener(props: { channel: Channel; state: VoiceState }): JSX.Element {
           <Icon name="hand" size={18} class={styles.hand} />
         </Show>
       </button>
-      <Show when={hasAsked(props.state) && id() !== myId() && may(props.channel, "MUTE_MEMBERS")}>
-        <Button aria-label={text.letNameSpeak({ name: name() })} onClick={() => void attempt(() => letSpeak(props.channel, id(), true))}>
+      <Show when={canDecide() && hasAsked(props.state)}>
+        <Button class={styles.allow} aria-label={text.letNameSpeak({ name: name() })} onClick={() => setSpeaking(true)}>
           {text.letSpeak}
         </Button>
+      </Show>
+      <Show when={canDecide() && word()}>
+        <IconButton icon="close" label={(hasAsked(props.state) ? text.declineName : text.withdrawName)({ name: name() })} tip="above" onClick={() => setSpeaking(false)} />
       </Show>
     </li>
   );

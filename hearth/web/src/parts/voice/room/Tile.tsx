@@ -16,7 +16,7 @@ import { PopOutButton } from "../PopOutButton.tsx";
 import { StreamVolume } from "../StreamVolume.tsx";
 import { Face } from "../../users/Face.tsx";
 import { showProfile } from "../../users/profile.ts";
-import { isDeaf, isMuted, voiceWords } from "../Voices.tsx";
+import { Marks, voiceWords } from "../Voices.tsx";
 import { canPopOut } from "./popOut.ts";
 import styles from "./Room.module.css";
 import { LimitNotice, PausedNotice, StreamDetails, summarize } from "./StreamDetails.tsx";
@@ -103,15 +103,7 @@ export function Tile(props: { tile: OneTile; home: Id; guildId?: Id; focused: bo
       <span class={styles.plate} data-quiet={(waits() && !props.small) || undefined}>
         <Show
           when={props.tile.kind === "screen"}
-          fallback={
-            <Show when={voice()}>
-              {(state) => (
-                <Show when={isDeaf(state()) || isMuted(state())}>
-                  <Icon name={isDeaf(state()) ? "earsOff" : "micOff"} size={14} />
-                </Show>
-              )}
-            </Show>
-          }
+          fallback={<Show when={voice()}>{(state) => <Marks voice={state()} size={14} />}</Show>}
         >
           <Icon name="screen" size={14} />
         </Show>
