@@ -213,6 +213,16 @@ class UnreadStateObject(Struct, gc=False, kw_only=True):
     message_count: int | None
 
 
+class HiddenUnreadObject(Struct, gc=False, kw_only=True):
+    """An unread thread or DM that has no badge. Only threads have a guild and a parent."""
+
+    id: str
+    guild_id: str | None
+    parent_id: str | None
+    last_message_id: str
+    last_read_id: str
+
+
 class ReadStateObject(Struct, gc=False, kw_only=True):
     """The last message that a user has read in a channel, and the mentions after it."""
 

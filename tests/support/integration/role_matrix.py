@@ -745,6 +745,7 @@ REST: dict[str, Row] = {
     "get_notification_preferences": Row(people(200)),
     "update_notification_preferences": Row(people(200), body={"delay_s": 0}),
     "list_notification_decisions": Row(people(200)),
+    "list_hidden_unread_states": Row(people(200)),
     "ack_bulk": Row(people(204), body={"read_states": []}),
     "list_voice_remotes": Row(people(200)),
     "create_voice_remote_code": Row(people(200), body={}),

@@ -460,6 +460,8 @@ export type HarvestMetadata = { user_is_staff: boolean; sla_email_sent: boolean;
 
 export type HarvestObject = { harvest_id: string; user_id: string; status: number; created_at: string; updated_at: string; completed_at: string | null; expires_at: string; download_url: string | null; polled_at: null; backends: { [key: string]: string }; shadow_run: boolean; harvest_metadata: HarvestMetadata };
 
+export type HiddenUnreadObject = { id: string; guild_id: string | null; parent_id: string | null; last_message_id: string; last_read_id: string };
+
 export type IceServer = { urls: Array<string>; username: string; credential: string };
 
 export type IdentityObject = { id: string; provider: string | null; issuer: string; subject: string; created_at: string; managed: boolean; confirm_by: string | null };
