@@ -8,10 +8,28 @@ import { Excerpt } from "../src/parts/notifications/inbox/Row.tsx";
 import { Saved } from "../src/parts/notifications/inbox/Saved.tsx";
 import { Unread } from "../src/parts/notifications/inbox/Unread.tsx";
 import { MessageCard } from "../src/parts/shell/Panel.tsx";
+import { markGuildAsRead } from "../src/parts/notifications/reading.ts";
 import { setConfirmedFocus } from "../src/store/messages/focus.ts";
 import { totalMentions } from "../src/store/notifications/reads.ts";
 import { connectionIs } from "../src/store/users/session.ts";
-import { ann, bob, GROUP, logIn, M1, M2, message, OTHER_GUILD, OTHER_TEXT, receive, TEXT, THREAD } from "./support/session.ts";
+import {
+  ann,
+  bob,
+  FORUM,
+  GROUP,
+  GUILD,
+  logIn,
+  M1,
+  M2,
+  message,
+  NEW,
+  OTHER_GUILD,
+  OTHER_TEXT,
+  receive,
+  TEXT,
+  THREAD,
+  thread,
+} from "./support/session.ts";
 
 const dismiss = vi.fn<() => Response>();
 const rows = () => screen.queryAllByRole("article");
@@ -103,11 +121,11 @@ test("Undo brings back a dismissed mention", async () => {
 });
 
 /** Answer every request with `respond`, and return the bodies of the bulk read marks. */
-function recordMarks(respond = () => Response.json([])): object[] {
+function recordMarks(respond: (url: string) => Response = () => Response.json([])): object[] {
   const sent: object[] = [];
   vi.stubGlobal("fetch", (url: string, { body }: RequestInit) => {
     if (url.endsWith("/ack-bulk")) sent.push((JSON.parse(body as string) as { read_states: object }).read_states);
-    return Promise.resolve(respond());
+    return Promise.resolve(respond(url));
   });
   return sent;
 }
@@ -153,4 +171,45 @@ test("a refused Mark all as read leaves everything unread, and offers no Undo", 
   fireEvent.click(screen.getByRole("button", { name: "Mark all as read" }));
   await vi.waitFor(() => expect(screen.queryByRole("button", { name: "Undo" })).toBeNull());
   expect(totalMentions()).toBe(4);
+});
+
+const CLOSED_THREAD = { id: NEW, guild_id: GUILD, parent_id: TEXT, last_message_id: M2, last_read_id: M1 };
+const withClosedThread = (url: string) => Response.json(url.endsWith("/hidden-unread-states") ? [CLOSED_THREAD] : []);
+
+test("Mark all as read counts the Unread list, and covers muted channels and closed threads too", async () => {
+  receive("THREAD_CREATE", thread(M1, { parent_id: FORUM, newly_created: true, owner_id: bob.id }));
+  receive("USER_GUILD_SETTINGS_UPDATE", { guild_id: OTHER_GUILD, muted: true, channel_overrides: [] });
+  for (const id of [TEXT, OTHER_TEXT]) receive("MESSAGE_CREATE", message(M2, { channel_id: id }));
+  const sent = recordMarks(withClosedThread);
+  render(() => <Inbox />);
+  fireEvent.click(screen.getByRole("radio", { name: "Unread" }));
+  expect(rows()).toHaveLength(2);
+  screen.getByText("New posts");
+  fireEvent.click(screen.getByRole("button", { name: "Mark all as read" }));
+  screen.getByText("2 conversations are marked as read.");
+  await vi.waitFor(() => expect(sent.flat()).toMatchObject([TEXT, FORUM, OTHER_TEXT, NEW].map((id) => ({ channel_id: id }))));
+  await undo();
+  expect(sent.flat()).toContainEqual({ channel_id: NEW, message_id: M1, manual: true });
+});
+
+test("Mark all as read reports what it did when the list is empty", async () => {
+  recordMarks(withClosedThread);
+  render(() => <Inbox />);
+  fireEvent.click(screen.getByRole("button", { name: "Mark all as read" }));
+  await screen.findByText("1 conversation is marked as read.");
+  await undo();
+  const sent = recordMarks();
+  const fetched = vi.spyOn(globalThis, "fetch");
+  fireEvent.click(screen.getByRole("button", { name: "Mark all as read" }));
+  await vi.waitFor(() => expect(fetched).toHaveResolved());
+  expect([sent, screen.queryByRole("button", { name: "Undo" })]).toEqual([[], null]);
+});
+
+test("marking a community as read leaves the closed threads of others alone", async () => {
+  receive("MESSAGE_CREATE", message(M2, { channel_id: OTHER_TEXT }));
+  const sent = recordMarks(withClosedThread);
+  markGuildAsRead(OTHER_GUILD);
+  await new Promise((done) => setTimeout(done));
+  await undo();
+  expect(sent.flat()).not.toContainEqual(expect.objectContaining({ channel_id: NEW }));
 });

@@ -11,6 +11,7 @@ import { startAlerts } from "../src/parts/notifications/alerts.ts";
 import { answerCall } from "../src/parts/voice/showCall.ts";
 import { apply } from "../src/store/index.ts";
 import { setWanted } from "../src/store/notifications/alertPrefs.ts";
+import { notePreferences, preferences } from "../src/store/notifications/alerts.ts";
 import { isOfferDue, snoozeOffer } from "../src/store/notifications/offer.ts";
 import { updateIdentity } from "../src/store/shell/identity.ts";
 import { connectionIs, myId, tokenIs } from "../src/store/users/session.ts";
@@ -51,6 +52,7 @@ function ring(): Promise<string[]> {
   vi.stubGlobal("Notification", { permission: "granted" });
   logIn();
   connectionIs("ready");
+  notePreferences({ ...preferences });
   setWanted(true);
   apply("CHANNEL_CREATE", { id: "77", type: 1, recipients: [{ id: "79", username: "eve" }] });
   startAlerts();

@@ -52,7 +52,9 @@ async def test_a_member_reports_a_stranger_and_turns_off_dms(server, browser, cl
 
     await navigate(page, "/settings/privacy")
     for label in ("Den", "Community members"):
-        async with page.expect_response("**/users/@me/settings"):
+        async with page.expect_response(
+            lambda response: response.request.method == "PATCH" and "/settings" in response.url
+        ):
             await page.get_by_role("switch", name=label, exact=True).uncheck()
     await expect(page.get_by_role("switch", name="Everyone")).not_to_be_checked()
     await inspector.look(page, "privacy")

@@ -47,6 +47,9 @@ def _push(title: str, tag: str, navigate: str, **more: Any) -> dict[str, Any]:
 
 async def _open(server: Server, browser: Browser) -> WebUser:
     """Return ann, who wants notifications on this device."""
+    client = Client(server, 0, server.admin_call("create_token", {"user": "ann"})["token"])
+    await client.patch("/users/@me/notification-preferences", {"delay_s": 0})
+    await client.close()
     allowed: Any = {"permissions": ["notifications"], "service_workers": "allow"}
     script = f"localStorage['hearth.alerts.on'] = 'true'; {WITHOUT_PUSH}"
     ann = await WebUser.open(browser, server, "ann", script, **allowed)
@@ -150,7 +153,7 @@ async def test_many_channels_share_a_notification(
     # The notification stays until all of its channels are read.
     for channel, message in reported[:4]:
         await me.post(f"/channels/{channel}/messages/{message}/ack", {"token": None})
-    await _shows(ann.page, [last])
+    await _shows(ann.page, [["1 message in 1 community", *last[1:]]])
     await me.post(f"/channels/{reported[4][0]}/messages/{reported[4][1]}/ack", {"token": None})
     await _shows(ann.page, [])
     assert ann.faults == []

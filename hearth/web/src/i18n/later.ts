@@ -32,6 +32,7 @@ export const later = texts("later", {
     noMentions: "No recent mentions. Messages that mention you show up here.",
     noUnread: "You're all caught up. Channels with new messages show up here.",
     noSaved: "Nothing saved yet. Choose “Save” in a message's menu to find it here.",
+    newPosts: "New posts",
     count: { one: "{count} new message", other: "{count} new messages" },
     more: { one: "More than {count} new message", other: "More than {count} new messages" },
     keys: "{key} marks a channel as read and moves to the next.",

@@ -99,6 +99,7 @@ export const notifications = texts("notifications", {
     result: {
       sent: "Notified",
       mailed: "Sent by email",
+      inApp: "Shown in the app",
       waiting: "Waiting",
       digest: "Saved for email digest",
       held: "Delayed",
@@ -120,6 +121,7 @@ export const notifications = texts("notifications", {
       read: "You had already read it.",
       silent_message: "It was sent as a silent message.",
       active: "You were active on one of your devices.",
+      page_open: "%server% was open, and none of your devices gets push notifications.",
       do_not_disturb: "Your status was Do Not Disturb.",
       quiet_hours: "You have quiet hours until {until}.",
       level_nothing: "You turned off notifications for this channel or community.",

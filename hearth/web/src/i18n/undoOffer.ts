@@ -7,6 +7,7 @@ export const undoOffer = texts("undoOffer", {
   partly: "Some changes couldn't be undone. See Community settings → Recovery for details.",
   read: "{name} is marked as read.",
   readMany: { one: "{count} conversation is marked as read.", other: "{count} conversations are marked as read." },
+  nothingUnread: "You have no unread messages here.",
   closedDm: "Your DM with {name} is closed.",
   removedFavorite: "{name} is removed from your favorites.",
   leftThread: "You left {name}.",

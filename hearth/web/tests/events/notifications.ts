@@ -3,7 +3,7 @@ import { vi } from "vitest";
 import { startAlerts } from "../../src/parts/notifications/alerts.ts";
 import * as windows from "../../src/parts/notifications/leader.ts";
 import { setCallSound, setMessageSound, setWanted } from "../../src/store/notifications/alertPrefs.ts";
-import { preferences } from "../../src/store/notifications/alerts.ts";
+import { notePreferences, preferences } from "../../src/store/notifications/alerts.ts";
 import { mutedGuild } from "../../src/store/notifications/notify.ts";
 import { hasNews, isKeptUnread, reads, totalMentions } from "../../src/store/notifications/reads.ts";
 import { onStale } from "../../src/store/notifications/stale.ts";
@@ -66,6 +66,7 @@ const changesNotifications =
     setWanted(true);
     setMessageSound(false);
     setCallSound(false);
+    notePreferences({ ...preferences });
     startAlerts();
     receiveMentions(M2);
     prepare?.();
@@ -150,7 +151,7 @@ export const notificationRows: Table = {
     },
   },
   "parts/notifications/alerts.ts": {
-    READY: changesNotifications(ready({ read_state: [{ id: TEXT, last_message_id: M2 }] }), [], ready()),
+    MESSAGE_UPDATE: changesNotifications(mention(M2, { content: "bye" }), ["bob: bye"], mention(M1)),
     MESSAGE_CREATE: changesNotifications(
       mention(M3, { channel_id: GROUP, content: "psst" }),
       ["bob: hello", "bob: psst"],

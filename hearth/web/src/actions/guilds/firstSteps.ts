@@ -4,9 +4,8 @@ import { inviteLink } from "../../core/console/setup.ts";
 import type { Id } from "../../core/api/types.ts";
 import { commandLocale } from "../../core/bots/commands.ts";
 import { locale } from "../../i18n/index.ts";
-import { guilds } from "../../store/guilds/guilds.ts";
 import { myId } from "../../store/users/session.ts";
-import { settings } from "../../store/users/settings.ts";
+import type { SharedSettings } from "../../store/users/settings.ts";
 import { publicOrigin } from "../../store/shell/origins.ts";
 import { arrival, createInvite } from "./guilds.ts";
 import { changeSettings } from "../users/settings.ts";
@@ -14,19 +13,21 @@ import { ownAuthority } from "../console/setup.ts";
 
 const INVITE_S = 7 * 24 * 3600;
 
-/** Return the communities that show a checklist, without this one and without those that the person has left. */
-const otherChecklists = (guildId: Id) => settings.guild_checklists.filter((id) => id !== guildId && guilds[id]);
+/** Communities that the person has left stay in the list, until newer ones push them out. */
+const MAX_CHECKLISTS = 100;
+
+const otherChecklists = (old: SharedSettings, guildId: Id) => old.guild_checklists.filter((id) => id !== guildId).slice(-MAX_CHECKLISTS);
 
 /** Create a community with its channels and roles in one request, and start its checklist. Return its ID. */
 export async function createCommunity(form: { name: string; [field: string]: unknown }): Promise<Id> {
   const { id } = await request<{ id: Id }>("POST", "/guilds", { body: { preferred_locale: commandLocale([locale]), ...form } });
   // The community exists now. An error here would make the person create a second one.
-  await Promise.all([arrival(id), changeSettings({ guild_checklists: [...otherChecklists(id), id] }).catch(() => {})]);
+  await Promise.all([arrival(id), changeSettings((old) => ({ guild_checklists: [...otherChecklists(old, id), id] })).catch(() => {})]);
   return id;
 }
 
 /** Remove the checklist of a community on all devices. */
-export const endChecklist = (guildId: Id): Promise<void> => changeSettings({ guild_checklists: otherChecklists(guildId) });
+export const endChecklist = (guildId: Id): Promise<void> => changeSettings((old) => ({ guild_checklists: otherChecklists(old, guildId) }));
 
 /** Return an invite that is valid for a week. */
 export async function firstInvite(channelId: Id): Promise<{ code: string; link: string }> {

@@ -18,7 +18,7 @@ import {
 } from "../../store/messages/focus.ts";
 import { noteGap, stretches } from "../../store/messages/messages.ts";
 import { messageSound, wanted } from "../../store/notifications/alertPrefs.ts";
-import { preferenceChanges, preferences } from "../../store/notifications/alerts.ts";
+import { hasPreferences, preferences } from "../../store/notifications/alerts.ts";
 import { Level, levelOf, mutedChannel } from "../../store/notifications/notify.ts";
 import { markStale } from "../../store/notifications/stale.ts";
 import { panel, place } from "../../store/shell/place.ts";
@@ -219,7 +219,7 @@ export function startFocus(): void {
     });
     createEffect(() => {
       // Without the keywords, their messages would be withheld.
-      if (session.connection !== "ready" || pending() || isThrottled() || !preferenceChanges()) return;
+      if (session.connection !== "ready" || pending() || isThrottled() || !hasPreferences()) return;
       // The inbox shows messages of all channels.
       const focus = buildFocus(panel() === "inbox" && !isDormant() ? [] : rules());
       const isNeeded = confirmedNonce !== undefined || focus.hidden || Object.keys(focus.guilds).length > 0;

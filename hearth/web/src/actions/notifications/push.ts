@@ -4,7 +4,6 @@ import { request } from "../../api/client.ts";
 import { browserOf } from "../../core/shell/browser.ts";
 import { isApplePhone } from "../../core/shell/ios.ts";
 import { keepPerson } from "../../core/notifications/person.ts";
-import { Refusal } from "../../core/api/refusal.ts";
 import { deviceNow } from "../../core/time/serverClock.ts";
 import type { Id } from "../../core/api/types.ts";
 import { notifications as text } from "../../i18n/notifications.ts";
@@ -13,6 +12,7 @@ import { notePreferences, preferenceChanges, type Preferences, preferences } fro
 import { token } from "../../store/users/session.ts";
 import { fresh } from "../shell/fresh.ts";
 import { inTurn } from "../shell/inTurn.ts";
+import { applyChange, type Change, rebase } from "../shell/rebase.ts";
 import { startWorker, worker } from "../shell/worker.ts";
 import { ringing } from "../../i18n/ringing.ts";
 
@@ -46,13 +46,11 @@ export interface Device {
   fault_name: string | null;
 }
 
+const getPreferences = () => request<Preferences>("GET", "/users/@me/notification-preferences");
+
 /** Load the person's notification preferences. */
 export async function loadPreferences(): Promise<void> {
-  try {
-    notePreferences(await fresh(() => request<Preferences>("GET", "/users/@me/notification-preferences"), preferenceChanges));
-  } catch (error) {
-    if (!(error instanceof Refusal)) throw error;
-  }
+  hearPreferences(await fresh(getPreferences, preferenceChanges));
 }
 
 const send = inTurn();
@@ -62,16 +60,21 @@ const pending: Partial<Preferences>[] = [];
 
 /** Take over preferences that the gateway reports. Newer changes of this window stay. */
 export function hearPreferences(heard: Preferences): void {
-  notePreferences(Object.assign({}, heard, ...pending));
+  notePreferences(structuredClone(Object.assign({}, heard, ...pending)));
 }
 
 /** Change preferences. They apply at once, and return to the old ones if the server refuses. */
-export async function changePreferences(change: Partial<Preferences>): Promise<void> {
+export async function changePreferences(edit: Change<Preferences>): Promise<void> {
   const before = structuredClone(unwrap(preferences));
-  notePreferences({ ...before, ...change });
+  const change = applyChange(edit, before);
+  // The store takes ownership of what it gets, and later changes it in place.
+  notePreferences(structuredClone({ ...before, ...change }));
   pending.push(change);
   try {
-    const next = await send(() => request<Preferences>("PATCH", "/users/@me/notification-preferences", { body: change }));
+    const next = await send(async () => {
+      const body = await rebase(edit, change, getPreferences);
+      return request<Preferences>("PATCH", "/users/@me/notification-preferences", { body });
+    });
     if (next) notePreferences(next);
   } catch (error) {
     const kept = Object.keys(change).map((name) => [name, before[name as keyof Preferences]]);

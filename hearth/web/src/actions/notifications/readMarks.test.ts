@@ -1,12 +1,13 @@
 // @vitest-environment happy-dom
 import { beforeEach, expect, test, vi } from "vitest";
-import { logIn, M1, M2, M3, ready, receive, TEXT } from "../../../tests/support/session.ts";
+import { logIn, M1, M2, M3, message, ready, receive, storedChannel, TEXT } from "../../../tests/support/session.ts";
 import type { BulkAckPut } from "../../core/api/schema.ts";
 import { reads } from "../../store/notifications/reads.ts";
 import { readAll } from "../../store/shell/kept.ts";
 import { tokenIs } from "../../store/users/session.ts";
 import { unread } from "../messages/messages.ts";
 import { logOut } from "../users/session.ts";
+import { markRead } from "./markRead.ts";
 import { cancelMark, queueMark, reconcileMarks, resetMarks } from "./readMarks.ts";
 
 vi.hoisted(() => vi.useFakeTimers());
@@ -87,6 +88,21 @@ test("reading right after Mark unread counts as later", async () => {
   queueMark(TEXT, M3, false);
   await wait(1500);
   expect(sendReadMarks.mock.lastCall?.[0].read_states).toMatchObject([{ message_id: M3, read_at: version }]);
+});
+
+test("Undo reaches the server after a mark that went into a stalled socket", async () => {
+  sendReadMarks.mockReturnValue(true);
+  http.mockRejectedValue(new TypeError("offline"));
+  receive("MESSAGE_CREATE", message(M3));
+  const { undo } = markRead([storedChannel(TEXT)]);
+  await wait(4000);
+  expect(sent()).toContain(M3);
+  await undo();
+  await wait(10_000);
+  http.mockClear().mockResolvedValue(new Response(null, { status: 204 }));
+  await wait(10_000);
+  expect(JSON.parse(http.mock.lastCall?.[1].body as string)).toMatchObject({ read_states: [{ message_id: M2, manual: true }] });
+  expect([reads[TEXT]?.last, readAll("reads.")]).toEqual([M2, {}]);
 });
 
 test("a logout sends the marks first", async () => {

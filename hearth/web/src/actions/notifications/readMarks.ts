@@ -23,6 +23,8 @@ interface Mark {
   channel_id: Id;
   message_id: Id;
   read_at: number;
+  /** Whether the later messages become unread again. Only the HTTP API takes such a mark. */
+  manual?: boolean;
 }
 
 export const unconfirmed = new Map<Id, Mark>();
@@ -58,6 +60,14 @@ export function queueMark(channelId: Id, messageId: Id, isUrgent: boolean): void
   apply("MESSAGE_ACK", mark);
 }
 
+/** Move a channel's read position back on the server, as soon as it can be reached. */
+export function queueRewind(channelId: Id, messageId: Id): void {
+  const mark = { channel_id: channelId, message_id: messageId, read_at: version, manual: true };
+  unconfirmed.set(channelId, mark);
+  keep(storageKey(channelId), mark);
+  schedule(0);
+}
+
 function schedule(delayMs: number): void {
   const now = performance.now();
   dueAt = Math.min(dueAt, Math.max(now + delayMs, sentAt + MIN_INTERVAL_MS));
@@ -74,7 +84,8 @@ async function send(): Promise<void> {
   const isStored = await new Promise<boolean>((resolve) => {
     confirm = resolve;
     nonce += 1;
-    setTimeout(resolve, gateway?.sendReadMarks({ nonce, read_states: batch }) ? CONFIRM_TIMEOUT_MS : 0, false);
+    const isSent = !batch.some((mark) => mark.manual) && gateway?.sendReadMarks({ nonce, read_states: batch });
+    setTimeout(resolve, isSent ? CONFIRM_TIMEOUT_MS : 0, false);
   });
   if (isStored) batch.forEach(remove);
   else await flushMarks();
@@ -127,7 +138,7 @@ export function reconcileMarks(name: string, d: unknown): void {
   if (name === "MESSAGE_ACK" && ack.manual) {
     version = Math.max(version, ack.version);
     const mark = unconfirmed.get(ack.channel_id);
-    if (mark && mark.read_at >= ack.version) apply("MESSAGE_ACK", mark);
+    if (mark && !mark.manual && mark.read_at >= ack.version) apply("MESSAGE_ACK", mark);
     else cancelMark(ack.channel_id);
   }
 }

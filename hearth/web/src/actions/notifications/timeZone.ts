@@ -1,6 +1,6 @@
 // Keeps the account's time zone, which pushes, emails and quiet hours use, at that of the device in use.
 import { timeZone } from "../../core/time/time.ts";
-import { preferenceChanges, preferences } from "../../store/notifications/alerts.ts";
+import { hasPreferences, preferences } from "../../store/notifications/alerts.ts";
 import { keep, read } from "../../store/shell/kept.ts";
 import { session } from "../../store/users/session.ts";
 import { changePreferences } from "./push.ts";
@@ -14,7 +14,7 @@ const CHECK_INTERVAL_MS = 60_000;
 /** Report the device's zone. A computer that was left on at home has neither input nor a new zone, so it stays silent. */
 export async function reportTimeZone(hasInput = false): Promise<void> {
   const here = timeZone();
-  const isLoaded = session.phase === "in" && preferenceChanges() > 0;
+  const isLoaded = session.phase === "in" && hasPreferences();
   if (!isLoaded || !preferences.automatic_time_zone || DISGUISES.has(here)) return;
   if (!hasInput && read(LAST_ZONE, "") === here) return;
   try {

@@ -28,7 +28,8 @@ export function keepStatus(): void {
   /** The end of the last status that was removed. If the server fails, the next start of the client tries again. */
   let over: string | null = null;
   const expire = (end: string) => {
-    if (over !== end) void setCustomStatus(null).catch(() => {});
+    // Another device may have set a new status that this page has missed.
+    if (over !== end) void changeSettings((old) => (old.custom_status?.expires_at === end ? { custom_status: null } : {})).catch(() => {});
     over = end;
   };
   watchInput();
@@ -42,7 +43,7 @@ export function keepStatus(): void {
         const end = kept?.expires_at;
         const custom = !end || isFuture(end) ? kept : null;
         if (end && !custom) expire(end);
-        // A new session is online without a custom status.
+        // A new session has the saved status, but no custom status.
         if (!told && status === "online" && !custom && !afk && !playing) return;
         told = true;
         const activities = custom ? [activityOf(custom)] : [];

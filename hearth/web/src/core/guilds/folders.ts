@@ -51,6 +51,8 @@ function inserted<T>(list: readonly T[], at: number, one: T): T[] {
  */
 export function put(list: readonly Folder[], key: string, beside: string, side: Side, fresh: number): Folder[] {
   const moved = list.find((one) => keyOf(one) === key) ?? single(key);
+  // Another device may have dissolved the folder.
+  if (moved.id === null && key.startsWith("folder-")) return [...list];
   const rest = without(list, key);
   const at = rest.findIndex((one) => keyOf(one) === beside || one.guild_ids.includes(beside));
   const target = rest[at];

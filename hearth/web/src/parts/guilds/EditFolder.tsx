@@ -26,11 +26,13 @@ const COLOURS: [name: keyof typeof text.colours, value: number | null][] = [
 
 export function EditFolder(props: { folderId: number; onClose: () => void }): JSX.Element {
   const folder = () => railOrder().find((one) => one.id === props.folderId);
-  const [name, setName] = createSignal(folder()?.name ?? "");
-  const [colour, setColour] = createSignal(folder()?.color ?? null);
+  const first = { name: folder()?.name ?? null, color: folder()?.color ?? null };
+  const [name, setName] = createSignal(first.name ?? "");
+  const [colour, setColour] = createSignal(first.color);
   const save = () => {
-    const change = { name: name().trim() || null, color: colour() };
-    void arrange(railOrder().map((one) => (one.id === props.folderId ? { ...one, ...change } : one)));
+    const typed = name().trim() || null;
+    const change = { ...(typed !== first.name && { name: typed }), ...(colour() !== first.color && { color: colour() }) };
+    void arrange((list) => list.map((one) => (one.id === props.folderId ? { ...one, ...change } : one)));
     props.onClose();
   };
   return (

@@ -31,7 +31,7 @@ export default function RailMenu(props: { entry: string; at: Spot; onClose: () =
   const group = () => {
     const id = freshId();
     setOpenFolders([...openFolders(), id]);
-    void arrange(folded(list, key, id), key);
+    void arrange((old) => folded(old, key, id), key);
     openDialog({ kind: "folder", folderId: id });
   };
   const items = (): MenuItem[] => {
@@ -41,7 +41,7 @@ export default function RailMenu(props: { entry: string; at: Spot; onClose: () =
         ...readGuilds(folder.guild_ids),
         { text: text.edit, icon: "gear", run: () => openDialog({ kind: "folder", folderId: id }) },
         ...steps(),
-        { text: text.dissolve, icon: "close", apart: true, run: () => void arrange(dissolved(list, id)) },
+        { text: text.dissolve, icon: "close", apart: true, run: () => void arrange((old) => dissolved(old, id)) },
       ];
     }
     const guild = guilds[key];
@@ -58,8 +58,8 @@ export default function RailMenu(props: { entry: string; at: Spot; onClose: () =
       ...settingsItems(key),
       ...steps(),
       { text: text.group, fold: "phone", icon: "folder", apart: true, run: group },
-      ...others.map((one): MenuItem => ({ text: text.into({ folder: folderName(one) }), fold: "always", icon: "folder", run: () => void arrange(put(list, key, keyOf(one), "into", 0), key) })),
-      ...(within ? [{ text: text.out, fold: "phone" as const, icon: "close" as const, run: () => void arrange(put(list, key, keyOf(within), "below", 0), key) }] : []),
+      ...others.map((one): MenuItem => ({ text: text.into({ folder: folderName(one) }), fold: "always", icon: "folder", run: () => void arrange((old) => put(old, key, keyOf(one), "into", 0), key) })),
+      ...(within ? [{ text: text.out, fold: "phone" as const, icon: "close" as const, run: () => void arrange((old) => put(old, key, keyOf(within), "below", 0), key) }] : []),
       ...(own ? [] : [leave]),
       copyIdItem("guild", key),
     ];

@@ -1,11 +1,12 @@
 // The order of communities and folders in the rail, changed by drag and drop, by keyboard and by menu.
 import { createSignal } from "solid-js";
 import { changeSettings } from "../../actions/users/settings.ts";
-import { type Folder, folderOf, keyOf, put, type Side, stepped } from "../../core/guilds/folders.ts";
+import { arranged, type Folder, folderOf, keyOf, put, type Side, stepped } from "../../core/guilds/folders.ts";
 import { language } from "../../i18n/index.ts";
 import { shell } from "../../i18n/shell.ts";
-import { guilds } from "../../store/guilds/guilds.ts";
+import { guildList, guilds } from "../../store/guilds/guilds.ts";
 import { railOrder } from "../../store/users/settings.ts";
+import { unavailableGuilds } from "../../store/voice/voice.ts";
 import { attempt } from "../../ui/toast.tsx";
 
 const text = shell.rail;
@@ -26,9 +27,11 @@ export function folderName(folder: Folder): string {
 /** An ID for a new folder, as Discord's clients choose it. */
 export const freshId = (): number => 1 + Math.floor(Math.random() * 0xffffffff);
 
-/** Save a new order. */
-export async function arrange(next: Folder[], moved?: string): Promise<void> {
-  if (!(await attempt(() => changeSettings({ guild_folders: next }))) || !moved) return;
+/** Save a change of the order. A community that is unavailable keeps its place. */
+export async function arrange(edit: (list: Folder[]) => Folder[], moved?: string): Promise<void> {
+  const ids = [...guildList().map((guild) => guild.id), ...unavailableGuilds];
+  if (!(await attempt(() => changeSettings((old) => ({ guild_folders: edit(arranged(old.guild_folders, ids)) })))) || !moved) return;
+  const next = railOrder();
   const folder = folderOf(next, moved);
   const keys = folder?.guild_ids ?? next.map(keyOf);
   const itself = next.find((one) => one.id !== null && keyOf(one) === moved);
@@ -38,9 +41,8 @@ export async function arrange(next: Folder[], moved?: string): Promise<void> {
 
 /** Move an entry one step. It keeps the focus. */
 export function moveStep(key: string, by: 1 | -1): void {
-  const next = stepped(railOrder(), key, by);
-  if (!next) return;
-  void arrange(next, key);
+  if (!stepped(railOrder(), key, by)) return;
+  void arrange((list) => stepped(list, key, by) ?? list, key);
   queueMicrotask(() => document.querySelector<HTMLElement>(`[data-rail="${key}"] :is(a, button)`)?.focus());
 }
 
@@ -86,7 +88,8 @@ export function dragging(key: string, takes: () => boolean) {
       if (!one || !spot) return;
       event.preventDefault();
       event.stopPropagation();
-      void arrange(put(railOrder(), one, spot.key, spot.side, freshId()), one);
+      const id = freshId();
+      void arrange((list) => put(list, one, spot.key, spot.side, id), one);
       drop();
     },
     onDragEnd: drop,

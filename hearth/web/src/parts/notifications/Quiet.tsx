@@ -27,11 +27,19 @@ const DAY_MS = 86_400_000;
 
 const change = (next: Parameters<typeof changePreferences>[0]) => void attempt(() => changePreferences(next));
 
+const keyOf = (hours: QuietHours | undefined): string => [hours?.days, hours?.start, hours?.end].join(" ");
+
 export function Quiet(): JSX.Element {
   const hours = () => preferences.quiet_hours;
-  const put = (at: number, next: Partial<QuietHours>) =>
-    change({ quiet_hours: hours().map((one, each) => (each === at ? { ...one, ...next } : { ...one })) });
-  const add = () => change({ quiet_hours: [...hours(), NIGHT] });
+  /** Change a period, or remove it with null. Another device may have moved it in the list, or removed it. */
+  const put = (shownAt: number, next: Partial<QuietHours> | null) => {
+    const key = keyOf(hours()[shownAt]);
+    change(({ quiet_hours: old }) => {
+      const at = keyOf(old[shownAt]) === key ? shownAt : old.findIndex((one) => keyOf(one) === key);
+      return { quiet_hours: old.flatMap((one, each) => (each !== at ? one : next ? { ...one, ...next } : [])) };
+    });
+  };
+  const add = () => change((old) => ({ quiet_hours: [...old.quiet_hours, NIGHT] }));
   return (
     <section class={styles.part}>
       <div>
@@ -39,7 +47,7 @@ export function Quiet(): JSX.Element {
         <p class="soft small">{text.intro}</p>
       </div>
       <Index each={hours()}>
-        {(one, at) => <Period hours={one()} onChange={(next) => put(at, next)} onRemove={() => change({ quiet_hours: hours().filter((_, each) => each !== at) })} />}
+        {(one, at) => <Period hours={one()} onChange={(next) => put(at, next)} onRemove={() => put(at, null)} />}
       </Index>
       <div>
         <Button icon="plus" onClick={add}>
@@ -115,7 +123,7 @@ function Allowed(): JSX.Element {
           onChange={(event) => {
             const id = event.currentTarget.value;
             event.currentTarget.value = "";
-            if (id) change({ allowed_user_ids: [...allowed(), id] });
+            if (id) change((old) => ({ allowed_user_ids: [...new Set([...old.allowed_user_ids, id])] }));
           }}
         />
       </Show>
@@ -125,7 +133,7 @@ function Allowed(): JSX.Element {
             {(id) => (
               <li>
                 <span class="cut">{name(id)}</span>
-                <IconButton icon="close" size={16} label={text.disallow({ name: name(id) })} onClick={() => change({ allowed_user_ids: allowed().filter((one) => one !== id) })} />
+                <IconButton icon="close" size={16} label={text.disallow({ name: name(id) })} onClick={() => change((old) => ({ allowed_user_ids: old.allowed_user_ids.filter((one) => one !== id) }))} />
               </li>
             )}
           </For>

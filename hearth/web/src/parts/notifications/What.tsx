@@ -2,6 +2,7 @@
 import { createSignal, type JSX, Show } from "solid-js";
 import { changePreferences } from "../../actions/notifications/push.ts";
 import { registration } from "../../actions/users/session.ts";
+import { mergeLists } from "../../core/shell/merge.ts";
 import { joinList, splitList } from "../../core/text/lists.ts";
 import { notifications } from "../../i18n/notifications.ts";
 import { type Digest, preferences } from "../../store/notifications/alerts.ts";
@@ -25,10 +26,18 @@ export function What(): JSX.Element {
   const saved = () => joinList(preferences.keywords, ", ");
   protectText(() => keywords() !== null && keywords() !== saved());
   const entries = () => splitList(keywords() ?? saved());
+  /** The keywords that the field had before the user typed. Another device may change them meanwhile. */
+  let editedFrom: string[] = [];
+  const type = (typed: string) => {
+    if (keywords() === null) editedFrom = [...preferences.keywords];
+    setKeywords(typed);
+  };
   const change = (next: Parameters<typeof changePreferences>[0]) => attempt(() => changePreferences(next));
   const save = async (event: Event) => {
     event.preventDefault();
-    if (!(await change({ keywords: entries() }))) return;
+    if (keywords() === null || keywords() === saved()) return;
+    const [base, typed] = [editedFrom, entries()];
+    if (!(await change((old) => ({ keywords: mergeLists(base, typed, old.keywords) })))) return;
     setKeywords(null);
     say(text.saved);
   };
@@ -38,7 +47,7 @@ export function What(): JSX.Element {
     <section class={styles.part}>
       <h2>{text.title}</h2>
       <form class={styles.keywords} onSubmit={(event) => void save(event)}>
-        <TextField label={text.keywords} hint={text.keywordsHint} value={keywords() ?? saved()} entries={entries()} onPaste={pasteAsList} onInput={(event) => setKeywords(event.currentTarget.value)} />
+        <TextField label={text.keywords} hint={text.keywordsHint} value={keywords() ?? saved()} entries={entries()} onPaste={pasteAsList} onInput={(event) => type(event.currentTarget.value)} />
         <Show when={keywords() !== null && keywords() !== saved()}>
           <Button type="submit">{text.save}</Button>
         </Show>

@@ -17,11 +17,13 @@ import { Rows } from "../../ui/Rows.tsx";
 import styles from "./notifications.module.css";
 
 const text = notifications.why;
-type Result = Decision["result"] | "held" | "mailed";
-const ICONS: Record<Result, IconName> = { sent: "check", mailed: "mail", waiting: "clock", digest: "mail", held: "bellOff", never: "bellOff", failed: "warning" };
+type Result = Decision["result"] | "held" | "mailed" | "inApp";
+const ICONS: Record<Result, IconName> = { sent: "check", inApp: "check", mailed: "mail", waiting: "clock", digest: "mail", held: "bellOff", never: "bellOff", failed: "warning" };
 
 /** Return what happened. For people who get no e-mail, a message that waits for it is only held back. */
-function resultOf({ result, way }: Decision): Result {
+function resultOf({ result, way, rule }: Decision): Result {
+  // The server sent no push, because an open page announces the message.
+  if (result === "never" && (rule === "active" || rule === "page_open")) return "inApp";
   if (result === "sent" && way === "mail") return "mailed";
   const { email, verified } = me();
   const mailed = email && verified && preferences.mail !== "never";

@@ -1,7 +1,7 @@
 // Tells the person about a due reminder.
 import type { Pushed } from "../../core/notifications/pushed.ts";
 import { later } from "../../i18n/later.ts";
-import { preferences } from "../../store/notifications/alerts.ts";
+import { hasPreferences, preferences } from "../../store/notifications/alerts.ts";
 import { plannedIn } from "../../store/community/planned.ts";
 import type { SavedMessage } from "../../store/messages/saved.ts";
 import { say } from "../../ui/toast.tsx";
@@ -17,9 +17,10 @@ export function remindOf({ message, save_data: data }: SavedMessage): Pushed["no
   const line = message && channels[message.channel_id] ? firstLine(message, data.guild_id ?? undefined) : data.message_summary;
   const body = message ? line : text.lost;
   say(message ? text.due({ text: body || title }) : text.lost);
+  const mayShowText = hasPreferences() && preferences.show_text;
   return {
-    title,
-    body: preferences.show_text || !message ? body : "",
+    title: mayShowText ? title : text.title,
+    body: mayShowText || !message ? body : "",
     navigate: message ? `/channels/${data.guild_id ?? "@me"}/${data.channel_id}/${data.message_id}` : "/channels/@me",
     tag: `reminder${data.message_id}`,
   };

@@ -8,23 +8,23 @@ import { Level, levelOf, mutedChannel, suppressed } from "./notify.ts";
 import { isBlocked } from "../users/relationships.ts";
 import { myId } from "../users/session.ts";
 import { statusOf } from "../users/users.ts";
-import { hasOwnKeyword, preferences } from "./alerts.ts";
+import { hasOwnKeyword, hasPreferences, preferences } from "./alerts.ts";
 
 /** Messages that the server writes about a call; the call itself rings. */
 export const CALL = 3;
 
-/** Return whether notifications are held back now: do not disturb, or quiet hours for this person. */
+/** Return whether notifications are held back now: do not disturb, quiet hours for this person, or unknown preferences. */
 export function isHeldBack(authorId: Id, wallMs: number): boolean {
-  if (statusOf(myId()) === "dnd") return true;
+  if (!hasPreferences() || statusOf(myId()) === "dnd") return true;
   return !preferences.allowed_user_ids.includes(authorId) && isQuiet(preferences.quiet_hours, preferences.time_zone, wallMs);
 }
 
-/** Return why a message notifies the person: it is for them, or they want all messages. Null: it doesn't. */
-export function alertOf(message: Message, wallMs: number): "mention" | "message" | null {
+/** Return why a message notifies the person: it is for them or for everyone, or they want all messages. Null: it doesn't. */
+export function reasonOf(message: Message): "mention" | "everyone" | "message" | null {
   const channel = channels[message.channel_id];
   const author = message.author.id;
   if (!channel || author === myId() || isBlocked(author) || message.type === CALL) return null;
-  if (message.flags & MessageFlag.SILENT || mutedChannel(channel) || isHeldBack(author, wallMs)) return null;
+  if (message.flags & MessageFlag.SILENT || mutedChannel(channel)) return null;
   const guildId = channel.guild_id;
   const level = levelOf(channel, guilds[guildId ?? ""]?.default_message_notifications ?? Level.ALL);
   if (level === Level.NOTHING) return null;
@@ -35,6 +35,6 @@ export function alertOf(message: Message, wallMs: number): "mention" | "message"
   if (hasOwnKeyword(message)) return "mention";
   // The first message of a post has its ID, and is news for the whole forum.
   if (isThread(channel) && !channel.member && message.id !== channel.id) return null;
-  if (message.mention_everyone && !suppressed(guildId, "everyone")) return "mention";
+  if (message.mention_everyone && !suppressed(guildId, "everyone")) return "everyone";
   return level === Level.ALL ? "message" : null;
 }

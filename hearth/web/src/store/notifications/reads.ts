@@ -8,7 +8,7 @@ import { type Channel, type Id, type Message, type ReadState } from "../../core/
 import { channels, hasMessageAccess, headBeforeEvent, isPrivate, isWritten } from "../guilds/channels.ts";
 import type { Reducers } from "../events.ts";
 import { guilds, memberOf } from "../guilds/guilds.ts";
-import { hasOwnKeyword, isUserMessage, preferenceChanges } from "./alerts.ts";
+import { hasOwnKeyword, hasPreferences, isUserMessage } from "./alerts.ts";
 import { mutedChannel, mutedGuild, suppressed } from "./notify.ts";
 import { isBlocked } from "../users/relationships.ts";
 import { own } from "../voice/voice.ts";
@@ -243,7 +243,7 @@ export const reducers: Reducers = {
     const mayBeCounted = compare(d.id, was?.countedTo ?? "0") <= 0;
     const counts = names(d);
     // The server has the last word on keywords, which this page loads only after READY.
-    if (counts ? mayBeCounted || hasOwnKeyword(d) : !preferenceChanges()) markStale(d.channel_id, "user");
+    if (counts ? mayBeCounted || hasOwnKeyword(d) : !hasPreferences()) markStale(d.channel_id, "user");
     if (!counts || mayBeCounted) return;
     const mentionIds = [...(was?.mentionIds ?? []), d.id].slice(-MAX_MENTION_IDS);
     setReads(d.channel_id, { last: was?.last ?? "0", mentions: (was?.mentions ?? 0) + 1, mentionIds });

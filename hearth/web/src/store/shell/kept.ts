@@ -1,6 +1,7 @@
 // Values in the browser's storage. They survive a closed window; each window has its own copy in memory.
-import { type Accessor, batch, createSignal, type Setter } from "solid-js";
+import { type Accessor, batch, createSignal, type Setter, untrack } from "solid-js";
 import { PARTS_KEY } from "../../core/api/early.ts";
+import { merge } from "../../core/shell/merge.ts";
 import { dropCarried } from "./carried.ts";
 
 const PREFIX = "hearth.";
@@ -64,15 +65,16 @@ export function watchOtherTabs<T>(begin: () => string, onChange: (rest: string, 
 /** Functions that restore the first value of each stored signal. */
 const resets = new Map<string, () => void>();
 
-/** Create a signal whose value is stored. */
+/** Create a signal whose value is stored. A list or record keeps in storage what other windows have changed in it. */
 export function remembered<T>(name: string, first: T): [Accessor<T>, (next: T) => void] {
   const [value, set] = createSignal<T>(read(name, first)) as [Accessor<T>, Setter<T>];
   resets.set(name, () => set(() => first));
   return [
     value,
     (next) => {
+      const before = untrack(value);
       set(() => next);
-      keep(name, next);
+      keep(name, merge(before, next, read(name, before)));
     },
   ];
 }

@@ -1,6 +1,6 @@
 import { beforeEach, expect, test } from "vitest";
 import type { Channel, Message } from "../../core/api/types.ts";
-import { alertOf } from "../notifications/alertRules.ts";
+import { reasonOf } from "../notifications/alertRules.ts";
 import { channels, expectThreads, may, noteThreads } from "../guilds/channels.ts";
 import { apply } from "../index.ts";
 import { setPlace } from "../shell/place.ts";
@@ -52,9 +52,9 @@ test("a thread of others is unread and notifies only by a mention", () => {
   noteThreads([thread(OTHER)]);
   const loud = message(20, OTHER, { mention_everyone: true });
   apply("MESSAGE_CREATE", loud);
-  expect([guildBadge(GUILD), alertOf(loud, 0)]).toEqual([{ unread: false, mentions: 0 }, null]);
+  expect([guildBadge(GUILD), reasonOf(loud)]).toEqual([{ unread: false, mentions: 0 }, null]);
   apply("THREAD_MEMBERS_UPDATE", { id: OTHER, added_members: [{ user_id: me.id }] });
-  expect([guildBadge(GUILD).unread, alertOf(loud, 0)]).toEqual([true, "mention"]);
+  expect([guildBadge(GUILD).unread, reasonOf(loud)]).toEqual([true, "everyone"]);
 });
 
 test("a mention counts if its thread arrives after it", () => {
@@ -66,7 +66,7 @@ test("a mention counts if its thread arrives after it", () => {
 test("a new post makes its forum unread and notifies, its replies do not", () => {
   apply("THREAD_CREATE", { ...thread(id(30), { parent_id: FORUM }), newly_created: true });
   expect(hasNews(channels[FORUM] as Channel)).toBe(true);
-  expect([alertOf(message(30, id(30)), 0), alertOf(message(31, id(30)), 0)]).toEqual(["message", null]);
+  expect([reasonOf(message(30, id(30))), reasonOf(message(31, id(30)))]).toEqual(["message", null]);
 });
 
 test("messages are counted once, and the first one not at all", () => {

@@ -2,9 +2,7 @@
 import type { JSX } from "solid-js";
 import { notifications as text } from "../../i18n/notifications.ts";
 import { Here } from "../../parts/notifications/Here.tsx";
-import { Quiet } from "../../parts/notifications/Quiet.tsx";
-import { TimeZone } from "../../parts/notifications/TimeZone.tsx";
-import { What } from "../../parts/notifications/What.tsx";
+import { Preferences } from "../../parts/notifications/Preferences.tsx";
 import { Why } from "../../parts/notifications/Why.tsx";
 import styles from "../settings/Settings.module.css";
 
@@ -14,9 +12,7 @@ export default function Notifications(): JSX.Element {
       <h1>{text.heading}</h1>
       <p class="soft">{text.intro}</p>
       <Here />
-      <What />
-      <Quiet />
-      <TimeZone />
+      <Preferences />
       <Why />
     </div>
   );

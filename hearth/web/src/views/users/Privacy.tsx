@@ -1,5 +1,6 @@
 // Settings for who can send direct messages and friend requests. The server enforces them.
 import { For, type JSX, Show } from "solid-js";
+import type { Change } from "../../actions/shell/rebase.ts";
 import { changeSettings } from "../../actions/users/settings.ts";
 import type { Id } from "../../core/api/types.ts";
 import { safety as text } from "../../i18n/safety.ts";
@@ -18,30 +19,35 @@ import { ConsentList } from "../../parts/community/archive/Consent.tsx";
 
 const FRIEND_SOURCES = ["all", "mutual_friends", "mutual_guilds"] as const;
 
-const save = (change: Partial<SharedSettings>): void => void attempt(() => changeSettings(change));
+const save = (change: Change<SharedSettings>): void => void attempt(() => changeSettings(change));
 const guildIds = (): Id[] => guildList().map((guild) => guild.id);
 const isRestricted = (guildId: Id): boolean => settings.restricted_guilds.includes(guildId);
 
+/** The saved list may have communities that this page doesn't know, such as one that is unavailable. */
+const restrict = (old: SharedSettings, ids: Id[]): Id[] => [...new Set([...old.restricted_guilds, ...ids])];
+
 function allowAllGuilds(allowed: boolean): void {
-  save({ default_guilds_restricted: !allowed, restricted_guilds: allowed ? [] : guildIds() });
+  save((old) => ({ default_guilds_restricted: !allowed, restricted_guilds: allowed ? [] : restrict(old, guildIds()) }));
 }
 
 function allowGuild(guildId: Id, allowed: boolean): void {
-  save({ restricted_guilds: guildIds().filter((id) => (id === guildId ? !allowed : isRestricted(id))) });
+  save((old) => ({ restricted_guilds: allowed ? old.restricted_guilds.filter((id) => id !== guildId) : restrict(old, [guildId]) }));
 }
 
-/** "Everyone" includes the other sources. */
-function isSourceAllowed(source: keyof FriendSources): boolean {
-  return Boolean(settings.friend_source_flags.all || settings.friend_source_flags[source]);
+/** "Everyone" includes the other sources. It is the default if the server has no value. */
+function isSourceAllowed(source: keyof FriendSources, flags: FriendSources | null = settings.friend_source_flags): boolean {
+  return Boolean(!flags || flags.all || flags[source]);
 }
 
 function allowSource(source: keyof FriendSources, allowed: boolean): void {
-  const flags = {
-    all: false,
-    mutual_friends: isSourceAllowed("mutual_friends"),
-    mutual_guilds: isSourceAllowed("mutual_guilds"),
-  };
-  save({ friend_source_flags: { ...flags, [source]: allowed } });
+  save(({ friend_source_flags: old }) => {
+    const flags = {
+      all: false,
+      mutual_friends: isSourceAllowed("mutual_friends", old),
+      mutual_guilds: isSourceAllowed("mutual_guilds", old),
+    };
+    return { friend_source_flags: { ...flags, [source]: allowed } };
+  });
 }
 
 export default function Privacy(): JSX.Element {

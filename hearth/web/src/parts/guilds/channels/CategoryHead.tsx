@@ -2,7 +2,7 @@
 import { createSignal, type JSX, Show } from "solid-js";
 import type { Channel } from "../../../core/api/types.ts";
 import { shell } from "../../../i18n/shell.ts";
-import { channelName, channels, isRestricted, may } from "../../../store/guilds/channels.ts";
+import { channelName, isRestricted, may } from "../../../store/guilds/channels.ts";
 import { IconButton } from "../../../ui/Button.tsx";
 import { Icon } from "../../../ui/Icon.tsx";
 import { atPointer, Menu, type MenuItem, type Spot } from "../../../ui/Menu.tsx";
@@ -13,7 +13,7 @@ import { openDialog } from "../../shell/dialogs.ts";
 import { copyIdItem } from "../../shell/copyId.ts";
 import { MoreButton } from "../../shell/MoreButton.tsx";
 import { muteItem } from "../../notifications/muting.ts";
-import { readChannels } from "../../notifications/reading.ts";
+import { readCategory } from "../../notifications/reading.ts";
 
 const text = shell.channels;
 
@@ -25,7 +25,7 @@ export function CategoryHead(props: { category: Channel; open: boolean; onFold: 
   const items = (): MenuItem[] => {
     const { id, guild_id: guildId } = props.category;
     const list: MenuItem[] = [
-      ...readChannels(Object.values(channels).filter((one) => one.parent_id === id)),
+      ...readCategory(id),
       muteItem(menu() as Spot, guildId, id),
       { text: shell.notifications, icon: "bell", run: () => openDialog({ kind: "notify", guildId, channelId: id }) },
     ];

@@ -10,6 +10,7 @@ import { draftOf } from "../../../store/messages/outbox.ts";
 import { isAgeGated } from "../../../store/moderation/ageGate.ts";
 import { setCatchingUp } from "../../../store/notifications/catchUp.ts";
 import { hasNews, mentionsIn } from "../../../store/notifications/reads.ts";
+import { channelsWithNews } from "../../../store/notifications/unreadList.ts";
 import { Badge } from "../../../ui/Badge.tsx";
 import { Button, IconButton } from "../../../ui/Button.tsx";
 import { isPageCovered } from "../../../ui/cover.ts";
@@ -26,7 +27,7 @@ import { Timeline } from "../../messages/timeline/Timeline.tsx";
 import { GatedQuote } from "../../moderation/GatedQuote.tsx";
 import { CoverStrips } from "../../shell/CoverStrips.tsx";
 import { channelPath } from "../../shell/keyboard/navigation.ts";
-import { placeName, unreadChannels } from "../inbox/unreadChannels.ts";
+import { placeName } from "../inbox/unreadChannels.ts";
 import styles from "./CatchUp.module.css";
 import { type Command, commandFor } from "./keys.ts";
 import { createPass } from "./pass.ts";
@@ -193,7 +194,7 @@ function Conversation(props: { channel: Channel }): JSX.Element {
 
 /** The end of the pass, or the place of a conversation that is gone. */
 function Empty(props: { isLost: boolean }): JSX.Element {
-  const count = createMemo(() => unreadChannels().length);
+  const count = createMemo(() => channelsWithNews().length);
   return (
     <div class={styles.empty}>
       <Show when={!props.isLost} fallback={<p id="catch-up-name">{text.lost}</p>}>

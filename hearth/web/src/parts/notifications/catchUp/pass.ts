@@ -5,7 +5,7 @@ import type { Id } from "../../../core/api/types.ts";
 import { channels } from "../../../store/guilds/channels.ts";
 import { hasNews, isNewIn, lastRead } from "../../../store/notifications/reads.ts";
 import { keepInEntry } from "../../../ui/history/entries.ts";
-import { placeName, unreadChannels } from "../inbox/unreadChannels.ts";
+import { placeName, unreadTimelines } from "../inbox/unreadChannels.ts";
 
 interface Step {
   id: Id;
@@ -18,10 +18,10 @@ interface Step {
 /** Start a pass. It shows each conversation once, and moves on only when told to, because somebody may be typing. */
 export function createPass() {
   const [steps, setSteps] = createSignal<Step[]>([]);
-  const [current, setCurrent] = createSignal(unreadChannels()[0]?.id);
+  const [current, setCurrent] = createSignal(unreadTimelines()[0]?.id);
   const upcoming = createMemo(() => {
     const shown = new Set([current(), ...steps().map(({ id }) => id)]);
-    return unreadChannels().filter(({ id }) => !shown.has(id));
+    return unreadTimelines().filter(({ id }) => !shown.has(id));
   });
   let isUndoing = false;
   keepInEntry(

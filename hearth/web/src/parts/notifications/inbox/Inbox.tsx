@@ -1,5 +1,5 @@
 // The inbox: mentions, channels with unread messages, and saved messages.
-import { createMemo, type JSX, Match, onMount, Suspense, Switch } from "solid-js";
+import { type JSX, Match, onMount, Suspense, Switch } from "solid-js";
 import { later } from "../../../i18n/later.ts";
 import { inboxCount } from "../../../store/notifications/counts.ts";
 import { channelsWithNews } from "../../../store/notifications/unreadList.ts";
@@ -7,11 +7,10 @@ import { narrow } from "../../../ui/media.ts";
 import { IconButton } from "../../../ui/Button.tsx";
 import { Choice } from "../../../ui/Field.tsx";
 import styles from "./Inbox.module.css";
-import { unreadChannels } from "./unreadChannels.ts";
 import { Panel } from "../../shell/Panel.tsx";
 import { Placeholder } from "../../shell/LoadStatus.tsx";
 import { createEntrySignal } from "../../../ui/history/entries.ts";
-import { markAsRead } from "../reading.ts";
+import { markAllAsRead } from "../reading.ts";
 import { Mentions } from "./Mentions.tsx";
 import { Unread } from "./Unread.tsx";
 import { Saved } from "./Saved.tsx";
@@ -21,14 +20,8 @@ const text = later.inbox;
 /** The tab of the last visit. */
 let last: Tab | null = null;
 
-function MarkAllButton(): JSX.Element {
-  const isIdle = createMemo(() => !channelsWithNews().length);
-  // A disabled button would lose the focus.
-  return <IconButton icon="checkAll" class={styles.markAll} label={text.readAll} aria-disabled={isIdle()} onClick={() => markAsRead(channelsWithNews())} />;
-}
-
 export default function Inbox(): JSX.Element {
-  const first = (): Tab => (inboxCount() === 0 && unreadChannels().length > 0 ? "unread" : "mentions");
+  const first = (): Tab => (inboxCount() === 0 && channelsWithNews().length > 0 ? "unread" : "mentions");
   const [tab, setTab] = createEntrySignal<Tab>("inbox.tab", inboxCount() > 0 ? "mentions" : (last ?? first()));
   const show = (next: Tab) => {
     last = next;
@@ -48,7 +41,7 @@ export default function Inbox(): JSX.Element {
         onChange={show}
       />
       {/* In a desktop's header, it would appear under the pointer that has opened the inbox. */}
-      <MarkAllButton />
+      <IconButton icon="checkAll" label={text.readAll} onClick={markAllAsRead} />
     </div>
   );
   // A phone's tab bar already names the page, so the tabs take the place of the title.

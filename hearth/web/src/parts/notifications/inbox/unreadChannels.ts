@@ -6,8 +6,8 @@ import { channelName, channels, isPrivate, signedName } from "../../../store/gui
 import { guilds } from "../../../store/guilds/guilds.ts";
 import { channelsWithNews } from "../../../store/notifications/unreadList.ts";
 
-/** Return the conversations that the inbox lists. */
-export const unreadChannels = (): Channel[] => channelsWithNews().filter((one) => !isForum(one));
+/** Return the unread conversations that Catch up can show. A forum has no timeline. */
+export const unreadTimelines = (): Channel[] => channelsWithNews().filter((one) => !isForum(one));
 
 /** Return "general", or "general › Plans" for a thread. */
 function wayTo(channel: Channel): string {

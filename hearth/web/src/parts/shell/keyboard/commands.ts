@@ -17,6 +17,7 @@ import { setCatchingUp } from "../../../store/notifications/catchUp.ts";
 import { place } from "../../../store/shell/place.ts";
 import { channels, mayIn, signedName } from "../../../store/guilds/channels.ts";
 import { guildList, guilds } from "../../../store/guilds/guilds.ts";
+import { isForum } from "../../../core/threads/threads.ts";
 import { channelsWithNews } from "../../../store/notifications/unreadList.ts";
 import { session } from "../../../store/users/session.ts";
 import type { IconName } from "../../../ui/Icon.tsx";
@@ -25,7 +26,7 @@ import { touch } from "../../../ui/media.ts";
 import { navigate } from "../../../ui/router.ts";
 import { inviteItems, settingsItems } from "../../guilds/guildItems.ts";
 import { managingItems, personalItems } from "../../guilds/GuildMenu.tsx";
-import { markAsRead } from "../../notifications/reading.ts";
+import { markAllAsRead } from "../../notifications/reading.ts";
 import { askToLogOut } from "../../users/askToLogOut.ts";
 import { accountItems, customStatusItem, statusItems } from "../../users/SelfBar.tsx";
 import { openDialog } from "../dialogs.ts";
@@ -152,12 +153,13 @@ function listPages(): Command[] {
     page({ text: friends.blocked, icon: "ban", run: () => openFriends("blocked") }, aliases.blocked, shell.friends),
     page({ text: dialogs.add.requests, icon: "clock", run: () => openDialog({ kind: "requests" }) }, ""),
   ];
-  if (channelsWithNews().length) pages.push(page({ text: catchUp.title, icon: "bolt", run: catchUpNow }, ""));
+  if (channelsWithNews().some((one) => !isForum(one)))
+    pages.push(page({ text: catchUp.title, icon: "bolt", run: catchUpNow }, ""));
   return pages;
 }
 
 function markAllCommand(): Command {
-  const item: MenuItem = { text: later.inbox.readAll, icon: "checkAll", run: () => markAsRead(channelsWithNews()) };
+  const item: MenuItem = { text: later.inbox.readAll, icon: "checkAll", run: markAllAsRead };
   return { ...ofMenuItem(item), isImmediate: true };
 }
 
