@@ -63,7 +63,11 @@ async def test_a_banned_member_can_return_after_an_unban(app: AppHarness) -> Non
     await ban(app, ANN, BOB)
     assert app.take_events() == []
     await app.call("unban_user_from_guild", ANN, **where)
-    assert app.take_events() == ["GUILD_BAN_REMOVE", "GUILD_AUDIT_LOG_ENTRY_CREATE"]
+    assert app.take_events() == [
+        "GUILD_BAN_REMOVE",
+        "USER_CASES_UPDATE",
+        "GUILD_AUDIT_LOG_ENTRY_CREATE",
+    ]
     await app.expect_error(UNKNOWN_BAN, "get_guild_ban", ANN, **where)
     await app.expect_error(UNKNOWN_BAN, "unban_user_from_guild", ANN, **where)
 

@@ -78,7 +78,11 @@ async def test_simultaneous_deletes_leave_one_audit_log_entry(app: AppHarness):
     responses = await asyncio.gather(*gone, return_exceptions=True)
     (refused,) = [answer for answer in responses if isinstance(answer, ApiError)]
     assert refused.error is UNKNOWN_MESSAGE
-    assert app.take_events() == ["MESSAGE_DELETE", "GUILD_AUDIT_LOG_ENTRY_CREATE"]
+    assert app.take_events() == [
+        "MESSAGE_DELETE",
+        "USER_CASES_UPDATE",
+        "GUILD_AUDIT_LOG_ENTRY_CREATE",
+    ]
     assert len(await app.leader.metadata.audit_entries(GUILD, 10)) == 1
 
 

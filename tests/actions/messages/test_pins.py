@@ -248,7 +248,11 @@ async def test_a_bulk_delete_removes_many_messages(app: AppHarness):
     app.take_events()
     await bulk(app, ids)
     received = [event for commit in app.commits for event in commit.events]
-    assert app.take_events() == ["MESSAGE_DELETE_BULK", "GUILD_AUDIT_LOG_ENTRY_CREATE"]
+    assert app.take_events() == [
+        "MESSAGE_DELETE_BULK",
+        "USER_CASES_UPDATE",
+        "GUILD_AUDIT_LOG_ENTRY_CREATE",
+    ]
     aggregate = await app.entry.load_aggregate(GUILD)
     assert received[0].data(aggregate) == {
         "ids": [str(i) for i in ids[:3]],
