@@ -1,6 +1,7 @@
 """Typed text keeps its direction and its mentions, and outlasts a reload and its target."""
 
 from collections.abc import Callable
+from datetime import UTC, datetime, timedelta
 from typing import Any
 
 from playwright.async_api import Browser, expect
@@ -88,3 +89,21 @@ async def test_a_copied_message_keeps_its_mention_and_direction(
     pending = page.locator("[data-pending]")
     await expect(pending.get_by_text("notes.txt", exact=True)).to_be_visible()
     await expect(pending).to_have_accessible_name("Sending: notes.txt")
+
+
+async def test_the_edit_of_a_scheduled_message_outlasts_it(
+    server: Server, browser: Browser, clients: Clients
+) -> None:
+    ann = clients("ann")
+    guild, channel = await guild_and_channel(ann)
+    due = (datetime.now(UTC) + timedelta(days=1)).isoformat()
+    path = "/users/@me/scheduled-messages"
+    body = {"channel_id": channel, "content": "at 7", "scheduled_at": due}
+    scheduled = (await ann.post(path, body)).body
+    reader = await WebUser.open(browser, server, "ann", path=f"/channels/{guild}/{channel}")
+    page, dialog = reader.page, reader.page.get_by_role("dialog")
+    await page.get_by_role("button", name="scheduled").click()
+    await dialog.get_by_role("button", name="Edit").click()
+    await dialog.locator("textarea").fill("at 9")
+    await ann.delete(f"{path}/{scheduled['id']}")
+    await expect(page.locator("[data-composer]")).to_have_value("at 9")

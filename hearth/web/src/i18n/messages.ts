@@ -82,6 +82,7 @@ export const messages = texts("messages", {
     uploading: "Uploading {name}: {percent}%",
     slow: "Slowmode is on. This message will be sent in {time}.",
     limit: "You're sending messages too quickly. This one will be sent in {time}.",
+    held: "Waiting for an earlier upload.",
     soon: "Sending now…",
     afterLogin: "This message will be sent after you log in again.",
     proxy: "Not sent yet: the server's proxy didn't let it through. Retrying…",

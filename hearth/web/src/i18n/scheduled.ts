@@ -13,6 +13,7 @@ export const scheduled = texts("scheduled", {
   where: "{channel} · {time}",
   elsewhere: "Unknown channel",
   now: "Send now",
+  goneWhileEditing: "That message is no longer scheduled. Your text is now a draft in its channel.",
   removed: "Message deleted.",
   text: "Message",
   files: "Files",

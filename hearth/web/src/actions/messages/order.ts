@@ -24,9 +24,13 @@ export function keepsOrder(channelId: Id): boolean {
 }
 
 /** Return the message to send next, if one is ready. */
-export function nextToSend(channelId: Id): Outgoing | undefined {
-  const queue = queueOf(channelId);
+export const nextToSend = (channelId: Id): Outgoing | undefined =>
+  queueOf(channelId).find((one) => !one.uploading && !isHeld(one));
+
+/** Return whether a message waits for the upload of an earlier one. */
+export function isHeld(message: Outgoing): boolean {
+  if (!message.inOrder) return false;
+  const earlier = queueOf(message.channel_id).filter((one) => one.at < message.at);
   // A brief outage during a long upload must not hold up the conversation.
-  const barrier = queue.findIndex((one) => one.uploading && (one.inOrder || !isLongUpload(one)));
-  return queue.find((one, at) => !one.uploading && !(one.inOrder && barrier >= 0 && barrier < at));
+  return earlier.some((one) => one.uploading && (one.inOrder || !isLongUpload(one)));
 }

@@ -1,5 +1,6 @@
 // A message that the server does not have yet: on its way, or refused and waiting for the person.
 import { createSignal, type JSX, onCleanup, Show } from "solid-js";
+import { isHeld } from "../../actions/messages/order.ts";
 import { discard, retry, takeBack } from "../../actions/messages/send.ts";
 import { countdown } from "../../core/time/duration.ts";
 import { clockTime, stamp } from "../../core/time/time.ts";
@@ -7,7 +8,7 @@ import { common } from "../../i18n/common.ts";
 import { messages as words } from "../../i18n/messages.ts";
 import { channels } from "../../store/guilds/channels.ts";
 import { colourIn, nameIn } from "../../store/guilds/guilds.ts";
-import { isUnsaved, outgoingIn, waiting } from "../../store/messages/outbox.ts";
+import { isUnsaved, outbox, outgoingIn, waiting } from "../../store/messages/outbox.ts";
 import { density } from "../../store/shell/prefs.ts";
 import { myId, seemsConnected, session } from "../../store/users/session.ts";
 import { today } from "../../store/time/clock.ts";
@@ -119,6 +120,8 @@ function Waiting(props: { nonce: string }): JSX.Element {
     const file = uploadsOf(props.nonce).find((one) => one.state === "sending");
     if (file && !seemsConnected()) return words.pending.offline;
     if (file) return words.pending.uploading({ name: file.spoken ? words.brief.voice : file.filename, percent: Math.round(file.progress * 100) });
+    const message = outbox.find((one) => one.nonce === props.nonce);
+    if (message && !message.triedAt && seemsConnected() && isHeld(message)) return words.pending.held;
     const why = waiting[props.nonce]?.why;
     if (!why || why === "silence") return "";
     if (why === "proxy" || why === "full" || why === "trouble") return words.pending[why];

@@ -1,5 +1,5 @@
 // The messages that the server sends later, each with ways to change, send and delete it.
-import { createSignal, For, type JSX, Show } from "solid-js";
+import { createEffect, createSignal, For, type JSX, Show } from "solid-js";
 import { meetThread } from "../../../actions/threads/meeting.ts";
 import { refreshScheduled, reschedule, schedule, unschedule } from "../../../actions/messages/scheduled.ts";
 import { changedFields } from "../../../core/api/edits.ts";
@@ -17,13 +17,14 @@ import { scheduled as text } from "../../../i18n/scheduled.ts";
 import { channelName, channels, isPrivate } from "../../../store/guilds/channels.ts";
 import { authorName } from "../../../store/guilds/guilds.ts";
 import { messages } from "../../../store/messages/messages.ts";
+import { returnToDraft } from "../../../store/messages/outbox.ts";
 import { emoticons } from "../../../store/shell/prefs.ts";
 import { reasonOf, type ScheduledMessage, scheduled } from "../../../store/messages/scheduled.ts";
 import { today } from "../../../store/time/clock.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { Dialog } from "../../../ui/Dialog.tsx";
 import { Icon } from "../../../ui/Icon.tsx";
-import { attempt } from "../../../ui/toast.tsx";
+import { attempt, say } from "../../../ui/toast.tsx";
 import { DateField } from "../../shell/DateField.tsx";
 import { confirm } from "../../shell/dialogs.ts";
 import { EditorField } from "../editor/EditorField.tsx";
@@ -40,7 +41,16 @@ import { type Preset, Presets, WithPresets } from "../../../ui/fields/Presets.ts
 import { type Later, laterTimes } from "../../../core/messages/later.ts";
 
 export function Scheduled(props: { onClose: () => void }): JSX.Element {
-  const [editing, setEditing] = createSignal<string | null>(null);
+  // The typed text is kept here, because its row goes with a reconnect, and when its message is sent.
+  const [editing, setEditing] = createSignal<{ id: string; channelId: string; typed?: string } | null>(null);
+  createEffect(() => {
+    const edit = editing();
+    if (!edit || !scheduled.list || scheduled.list.some(({ id }) => id === edit.id)) return;
+    setEditing(null);
+    if (!edit.typed?.trim()) return;
+    returnToDraft(edit.channelId, edit.typed);
+    say(text.goneWhileEditing);
+  });
   const [refreshed] = createResource(() => refreshScheduled());
   // The last deleted message can be scheduled again.
   const [gone, setGone] = createSignal<ScheduledMessage | null>(null);
@@ -67,8 +77,8 @@ export function Scheduled(props: { onClose: () => void }): JSX.Element {
         <For each={scheduled.list ?? []} fallback={<li class="soft"><LoadError of={refreshed}>{scheduled.list ? text.none : "…"}</LoadError></li>}>
           {(one) => (
             <li>
-              <Show when={editing() === one.id} fallback={<Entry one={one} onEdit={() => setEditing(one.id)} onRemove={() => void remove(one)} />}>
-                <Edit one={one} onDone={() => setEditing(null)} />
+              <Show when={editing()?.id === one.id} fallback={<Entry one={one} onEdit={() => setEditing({ id: one.id, channelId: one.channel_id })} onRemove={() => void remove(one)} />}>
+                <Edit one={one} typed={editing()?.typed} onType={(typed) => setEditing((edit) => edit && { ...edit, typed })} onDone={() => setEditing(null)} />
               </Show>
             </li>
           )}
@@ -129,10 +139,11 @@ function Entry(props: { one: ScheduledMessage; onEdit: () => void; onRemove: () 
   );
 }
 
-function Edit(props: { one: ScheduledMessage; onDone: () => void }): JSX.Element {
-  const [content, setContent] = createSignal(props.one.content);
+function Edit(props: { one: ScheduledMessage; typed?: string; onType: (text: string) => void; onDone: () => void }): JSX.Element {
+  const original = props.one.content;
+  const content = () => props.typed ?? original;
   const [time, setTime] = createSignal(fieldTime(Date.parse(props.one.scheduled_at)));
-  const initial = { content: content(), time: time() };
+  const initial = { content: original, time: time() };
   const [wrong, setWrong] = createSignal("");
   const empty = () => !content().trim() && !props.one.attachments.length && !props.one.sticker_items.length;
   const consent = watchNotice(props.one.channel_id);
@@ -162,7 +173,7 @@ function Edit(props: { one: ScheduledMessage; onDone: () => void }): JSX.Element
         maxLength={maxMessageLength(props.one.content)}
         allowSilent
         value={content()}
-        onChange={setContent}
+        onChange={props.onType}
       />
       <WithPresets>
         <DateField label={later.remind.own} value={time()} error={wrong()} onInput={changeTime} />
