@@ -24,6 +24,7 @@ afterEach(() => {
   cleanup();
   vi.useRealTimers();
   vi.unstubAllGlobals();
+  vi.restoreAllMocks();
 });
 
 /** Send a pointer event, and return whether its default action is allowed. */
@@ -126,6 +127,19 @@ test.each([
   point("pointerover", button("B"), at);
   click(button("B"), { ...at, afterMs });
   expect(clicked).toEqual(expected);
+});
+
+test("a button ignores a click right after its command changed under the mouse", () => {
+  const [label, setLabel] = createSignal("Start");
+  const run = vi.fn();
+  render(() => <Button onClick={run}>{label()}</Button>);
+  vi.spyOn(performance, "now").mockReturnValue(nowMs);
+  point("pointermove", button("Start"), { clientX: 7 });
+  setLabel("End");
+  click(button("End"), { clientX: 7, afterMs: 100 });
+  expect(run).not.toHaveBeenCalled();
+  click(button("End"), { clientX: 7, afterMs: 600 });
+  expect(run).toHaveBeenCalledOnce();
 });
 
 test("a list ignores touches for a moment after its rows moved, but not after it grew", () => {

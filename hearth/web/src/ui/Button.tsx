@@ -1,7 +1,8 @@
 // Buttons: one with words, one with an icon and a name.
-import { children, type JSX, Show, splitProps } from "solid-js";
+import { children, createEffect, type JSX, on, Show, splitProps } from "solid-js";
 import styles from "./Button.module.css";
 import { createPending } from "./clicks/pending.ts";
+import { noteRelabel } from "./clicks/shifts.ts";
 import { Icon, type IconName } from "./Icon.tsx";
 
 type Base = JSX.ButtonHTMLAttributes<HTMLButtonElement>;
@@ -17,6 +18,8 @@ export function Button(
   const [own, rest] = splitProps(props, ["kind", "icon", "wide", "busy", "children", "class", "disabled"]);
   const label = children(() => own.children);
   const [isPending, noteClick] = createPending(label);
+  let words!: HTMLSpanElement;
+  createEffect(on(label, () => noteRelabel(words.parentElement as Element), { defer: true }));
   const isBusy = () => own.busy || isPending();
   const guard = (event: MouseEvent) => {
     if (!isBusy()) return noteClick(event);
@@ -36,7 +39,7 @@ export function Button(
       aria-busy={isBusy() ? "true" : undefined}
     >
       <Show when={own.icon}>{(name) => <Icon name={name()} size={18} />}</Show>
-      <span>{label()}</span>
+      <span ref={words}>{label()}</span>
     </button>
   );
 }

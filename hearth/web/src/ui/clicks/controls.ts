@@ -9,7 +9,8 @@ const CONTROLS = [
 /** Marks a stepper, or a group such as an emoji grid, in which each of several quick clicks is meant. */
 const REPEATS = "[data-repeats]";
 
-const closest = (target: EventTarget | null, selector: string) => (target instanceof Element ? target.closest(selector) : null);
+export const closest = (target: EventTarget | null, selector: string): Element | null =>
+  target instanceof Element ? target.closest(selector) : null;
 
 /** Return whether a click on an element runs a command, as opposed to placing the caret or selecting words. */
 export function isControl(target: EventTarget | null): boolean {

@@ -1,6 +1,6 @@
-// Keeps a click from a row that has just taken the place of the one that the user aimed at.
+// Keeps a click from a row or a command that has just taken the place of the one that the user aimed at.
 import { type Accessor, createEffect, on, onCleanup } from "solid-js";
-import { isControl, swallow } from "./controls.ts";
+import { closest, isControl, swallow } from "./controls.ts";
 
 /** The time that a person needs to notice a change and hold back a click. */
 const REACTION_MS = 400;
@@ -16,12 +16,12 @@ interface Aim {
 /** The row that the user has moved the mouse to. */
 let aim: Aim | undefined;
 let position = { x: NaN, y: NaN };
-/** The event that found another row under the mouse. */
-let shift: PointerEvent | undefined;
+/** The button that the user has moved the mouse to. */
+let aimedButton: Element | null = null;
+/** When and where something else came under the mouse. */
+let shift: { atMs: number; x: number; y: number } | undefined;
 
-const rowOf = (event: Event) => (event.target instanceof Element ? event.target.closest(ROWS) : null);
-
-function isNear(event: MouseEvent, x: number, y: number): boolean {
+function isNear(event: MouseEvent, { x, y }: typeof position): boolean {
   return Math.hypot(event.clientX - x, event.clientY - y) <= MAX_DRIFT_PX;
 }
 
@@ -34,23 +34,31 @@ function isDisplaced({ row, top }: Aim, successor: Element): boolean {
 /** Follow the mouse. Browsers also send `pointerover` when the content moves under it. */
 function follow(event: PointerEvent): void {
   if (event.pointerType !== "mouse") return;
-  const row = rowOf(event);
+  const row = closest(event.target, ROWS);
   if (aim && row !== aim.row) {
-    if (row && isNear(event, position.x, position.y) && isDisplaced(aim, row)) shift = event;
+    if (row && isNear(event, position) && isDisplaced(aim, row)) shift = { atMs: event.timeStamp, ...position };
     aim = undefined;
   }
   const hasMoved = event.clientX !== position.x || event.clientY !== position.y;
   position = { x: event.clientX, y: event.clientY };
-  if (row && hasMoved) aim ??= { row, top: row.getBoundingClientRect().top };
+  if (!hasMoved) return;
+  aimedButton = closest(event.target, "button");
+  if (row) aim ??= { row, top: row.getBoundingClientRect().top };
+}
+
+/** Note that a button's label has changed, such as from Start to End because somebody else was first. */
+export function noteRelabel(button: Element): void {
+  if (button === aimedButton) shift = { atMs: performance.now(), ...position };
 }
 
 /** Forget the aim, because the user expects what their own input moves. */
 function forget(): void {
   aim = shift = undefined;
+  aimedButton = null;
 }
 
 function dropMisdirected(event: MouseEvent): void {
-  const isSudden = shift && event.timeStamp - shift.timeStamp < REACTION_MS && isNear(event, shift.clientX, shift.clientY);
+  const isSudden = shift && event.timeStamp - shift.atMs < REACTION_MS && isNear(event, shift);
   if (isSudden && event.detail > 0 && isControl(event.target)) swallow(event);
   forget();
 }
