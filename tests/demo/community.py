@@ -2,7 +2,7 @@
 
 import json
 import time
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
@@ -67,10 +67,12 @@ class Demo:
         return (await self.request(user, "POST", path, body))["id"]
 
     @asynccontextmanager
-    async def online(self) -> AsyncIterator[None]:
+    async def online(
+        self, activities: Mapping[str, tuple[str, object]] = content.ACTIVITIES
+    ) -> AsyncIterator[None]:
         """Keep some members connected, and close all clients afterward."""
         try:
-            for name, (status, activity) in content.ACTIVITIES.items():
+            for name, (status, activity) in activities.items():
                 presence = {"status": status, "activities": [activity], "afk": False, "since": 0}
                 await self.clients[name].connect(intents=0, presence=presence)
             yield

@@ -1,7 +1,7 @@
 """Runs `make screens`: contact sheets of the web client, or the manual's screenshots.
 
-Both show the demo community, and the sheets use a busy account. They need Chromium, and Noto's
-fonts for Asian scripts. The quick start's screenshots also need Pebble and certutil.
+The sheets show the demo community with a busy account, and need Noto's fonts for Asian scripts.
+The manual shows a sample community, and its quick start needs Pebble and certutil.
 """
 
 import asyncio
@@ -59,20 +59,21 @@ async def make_sheet(
 
 
 async def make_sheets(
-    browser: Browser, server: Server, demo: Demo, devices: list[str], languages: dict[Scheme, str]
+    browser: Browser, server: Server, devices: list[str], languages: dict[Scheme, str]
 ) -> None:
-    await make_busy(server, demo, OWNER)
-    SHEETS_DIR.mkdir(parents=True, exist_ok=True)
-    for name in devices:
-        for scheme, language in languages.items():
-            await make_sheet(browser, server, demo, name, scheme, language)
-
-
-async def run(server: Server, job: Callable[[Browser, Server, Demo], Awaitable[None]]) -> None:
     demo = await create_demo(server)
-    async with demo.online(), async_playwright() as playwright:
+    SHEETS_DIR.mkdir(parents=True, exist_ok=True)
+    async with demo.online():
+        await make_busy(server, demo, OWNER)
+        for name in devices:
+            for scheme, language in languages.items():
+                await make_sheet(browser, server, demo, name, scheme, language)
+
+
+async def run(server: Server, job: Callable[[Browser, Server], Awaitable[None]]) -> None:
+    async with async_playwright() as playwright:
         browser = await playwright.chromium.launch(executable_path=CHROMIUM, args=CHROMIUM_ARGS)
-        await job(browser, server, demo)
+        await job(browser, server)
 
 
 @click.command()

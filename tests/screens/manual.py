@@ -10,6 +10,7 @@ from playwright.async_api import Browser, Page
 
 from tests.demo.community import Demo
 from tests.demo.content import COMMUNITY, OWNER
+from tests.screens.sample import ACTIVITIES, IN_CALL, create_sample
 from tests.screens.tour import fill_call
 from tests.support.e2e.browser import WebUser
 from tests.support.e2e.phone import PHONE
@@ -81,16 +82,18 @@ async def show_call(page: Page, server: Server, demo: Demo) -> None:
     await page.goto(server.url + demo.path("general"))
     await page.get_by_role("link", name="Lobby, voice").click()
     await page.locator("[data-voice=connected]").wait_for()
-    await fill_call(demo)
+    await fill_call(demo, IN_CALL)
     await page.mouse.move(0, 0)
     await save(page, "call")
 
 
-async def replace_screenshots(browser: Browser, server: Server, demo: Demo) -> None:
-    """Write each image in docs/images: those of the quick start, then those of the demo."""
+async def replace_screenshots(browser: Browser, server: Server) -> None:
+    """Write each image in docs/images: those of the quick start, then those of the sample."""
     with tempfile.TemporaryDirectory() as folder:
         await follow_quick_start(browser, Path(folder), save)
-    owner = await WebUser.open(browser, server, OWNER, viewport={"width": 1440, "height": 900})
-    await take_tour(owner.page, server, demo)
-    await show_phone(browser, server, demo)
-    await show_call(owner.page, server, demo)
+    sample = await create_sample(server)
+    async with sample.online(ACTIVITIES):
+        owner = await WebUser.open(browser, server, OWNER, viewport={"width": 1440, "height": 900})
+        await take_tour(owner.page, server, sample)
+        await show_phone(browser, server, sample)
+        await show_call(owner.page, server, sample)

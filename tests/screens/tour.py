@@ -3,7 +3,7 @@
 import asyncio
 import json
 import re
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Iterable
 from dataclasses import dataclass
 from typing import Any, Literal
 
@@ -18,6 +18,7 @@ from tests.support.harness import Server
 from tests.support.paths import ROOT
 
 VOICE_STATE_UPDATE = 4
+IN_CALL = (MEMBER, "mole", "elephant", "panda", "lobster")
 DRAFT = "Sounds good, I can bring the second controller and some snacks on Friday night"
 
 
@@ -46,10 +47,10 @@ def load_catalog(language: str) -> dict[str, Any]:
     return json.loads((ROOT / f"hearth/web/src/i18n/languages/{language}.json").read_text())
 
 
-async def fill_call(demo: Demo) -> None:
+async def fill_call(demo: Demo, names: Iterable[str] = IN_CALL) -> None:
     """Let some members join the voice channel without media, which saves a browser each."""
     lobby = {"guild_id": str(demo.guild), "channel_id": demo.channels["Lobby"], "self_deaf": False}
-    for name in (MEMBER, "mole", "elephant", "panda", "lobster"):
+    for name in names:
         client = demo.clients[name]
         gateway = client.gateway or await client.connect(intents=0)
         await gateway.send(VOICE_STATE_UPDATE, lobby | {"self_mute": name == "panda"})
