@@ -91,7 +91,7 @@ async def replace_screenshots(browser: Browser, server: Server) -> None:
     """Write each image in docs/images: those of the quick start, then those of the sample."""
     with tempfile.TemporaryDirectory() as folder:
         await follow_quick_start(browser, Path(folder), save)
-    sample = await create_sample(server)
+    sample = await create_sample(browser, server)
     async with sample.online(ACTIVITIES):
         owner = await WebUser.open(browser, server, OWNER, viewport={"width": 1440, "height": 900})
         await take_tour(owner.page, server, sample)
