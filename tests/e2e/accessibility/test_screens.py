@@ -416,6 +416,8 @@ async def _channel(eye: Inspector, page: Page, *, narrow: bool) -> None:
     await expect(page.get_by_role("dialog", name="Delete #general?")).to_be_visible()
     await eye.look(page, "question before deleting")
     await page.keyboard.press("Escape")
+    if narrow:
+        await dialog.get_by_role("button", name="Back", exact=True).click()
     await dialog.get_by_role("button", name="Close").click()
     await expect(dialog).to_have_count(0)
 
