@@ -5,7 +5,7 @@ import { isInternational } from "../../../core/messages/markup/linkSafety.ts";
 import { markup } from "../../../i18n/markup.ts";
 import { trustHost } from "../../../store/messages/trustedHosts.ts";
 import { Button } from "../../../ui/Button.tsx";
-import { Dialog } from "../../../ui/Dialog.tsx";
+import { Dialog, DismissButton } from "../../../ui/Dialog.tsx";
 import { Switch } from "../../../ui/Field.tsx";
 import styles from "./LinkDialog.module.css";
 
@@ -34,9 +34,9 @@ function LinkDialog(props: { url: URL; onClose: () => void }): JSX.Element {
       onSubmit={visit}
       actions={
         <>
-          <Button autofocus onClick={props.onClose}>
+          <DismissButton autofocus onClick={props.onClose}>
             {text.back}
-          </Button>
+          </DismissButton>
           <Button type="submit" kind="primary">
             {protocol === "mailto:" ? text.email : text.visit}
           </Button>
