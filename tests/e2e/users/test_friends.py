@@ -198,7 +198,7 @@ async def test_a_friend_request_by_name_reports_what_it_did(
     cat = server.create_user("cat")
     await cat.post("/users/@me/relationships", {"username": "ann"})
     await cat.close()
-    await page.get_by_role("main").get_by_text("Pending").click()
+    await page.get_by_role("radio", name="Pending").check()
     await expect(page.get_by_text("Incoming friend request")).to_be_visible()
     await add("cat", "You're now friends.")
     await add(" @Bob", "Friend request sent.")

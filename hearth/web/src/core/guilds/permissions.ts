@@ -184,5 +184,5 @@ export function names(bits: bigint): Permission[] {
   return (Object.keys(P) as Permission[]).filter((name) => bits & P[name]);
 }
 
-/** What remains in a read-only DM. A call in progress may continue. */
+/** The permissions in a read-only DM. A call in progress may continue. */
 export const LOCKED_DM = of("VIEW_CHANNEL", "READ_MESSAGE_HISTORY", "SPEAK", "STREAM", "USE_VAD");

@@ -95,9 +95,11 @@ function Form(props: { kind: Kind; code: string; onRecoveryKey: (key: string) =>
     const claim = props.kind === "claim" && props.code;
     if (claim) checkClaimLink(claim).then((link) => (link.valid ? link.asks_guild_creators && setCreators("operators") : setSpent(claim)), () => {});
   });
+  let latestLink = "";
   createResource(() => props.kind === "reset" && props.code, async (link) => {
+    latestLink = link;
     const status = await checkResetLink(link);
-    if (link !== props.code) return;
+    if (link !== latestLink) return;
     if (!status.username) return void setSpent(link);
     setUsername(status.username);
     setChecked({ link, status });
