@@ -1,4 +1,4 @@
-// What a reader sees of a text, in a form that can be compared.
+// Describes the look of a rendered text, so that two texts can be compared.
 import { type Node, parse } from "../markup/markdown.ts";
 
 /** A visible character, or a mention, with the styles and blocks that it is in. */
