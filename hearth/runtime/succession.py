@@ -84,7 +84,7 @@ async def pass_on_automations(runtime: Runtime, change: Change, call: GuildCall)
     former_id = before.guild.owner_id
     undone = _find_undone_transfer(change.delete, guild.owner_id)
     if undone is not None and call.caller.user_id != former_id:
-        # Whatever an intruder has set up or changed must not go on in the rightful owner's name.
+        # An intruder's automations and edits must not go on in the rightful owner's name.
         succession = _Succession(before, guild, undone.automations.__contains__)
         succession.pass_greeting()
     elif former_id in before.members and not await runtime.sanctions.is_suspended(former_id):

@@ -150,7 +150,7 @@ OTHER_NUMBERS = {
         *.MAX_MENTIONED_USERS *.MAX_MESSAGE_REACTIONS *.MAX_CONNECTIONS *.MAX_HOURLY_*
         *.FREE_GUESSES *DEVICES *.MAX_FEEDS_PER_GUILD *.MAX_PHRASES core.moderation.automod.*.MAX_*
         net.gateway.member_lists.*.MAX_LISTS net.gateway.member_lists.subscriptions.*
-        actions.moderation.undo.*.MAX_ACTIONS
+        actions.moderation.undo.*.MAX_ACTIONS *.LAUNCH_JOIN_LIMIT
     """,
     "It cuts off a list or a count, and the code does nothing else with the rest.": """
         *.PREVIOUS_MIGRATION_COUNT *.MIN_ROLLBACK_FORMAT
