@@ -1,6 +1,7 @@
 """Role menus and the role for new members: an owner sets them up, and a member picks on a phone."""
 
 import os
+import re
 from collections.abc import Callable
 
 from playwright.async_api import Browser, expect
@@ -122,5 +123,21 @@ async def test_the_list_of_emojis_follows_a_changed_menu(
     await dialog.get_by_role("button", name="Save").click()
     await expect(dialog).to_have_count(0)
     (message,) = (await api.get(f"/channels/{channel}/messages?limit=1")).body
-    assert message["content"].endswith(f"\n\n🔴 <@&{roles['Potter']}>\n🟠 <@&{roles['Painter']}>")
-    assert message["mention_roles"] == []
+    assert message["content"] == "Pick your roles."
+
+    # An open page follows the menu, and marks a role that didn't come from it.
+    await page.get_by_role("button", name="Go to message").click()
+    row = page.locator(f'[data-message-id="{message["id"]}"]').last
+    text = row.locator("[data-text]")
+    await expect(text).to_have_text(re.compile("🔴.*Potter.*🟠.*Painter", re.DOTALL))
+    user_id = message["author"]["id"]
+    await api.call("PUT", f"/guilds/{guild}/members/{user_id}/roles/{roles['Painter']}")
+    await row.get_by_role("button", name="🟠", pressed=True).click()
+    await expect(row.get_by_role("button", name="🟠", pressed=False)).to_be_visible()
+    options = [{"role_id": roles["Painter"], "emoji": {"name": "🔴"}}]
+    path = f"/channels/{channel}/messages/{message['id']}/role-menu"
+    await api.call("PUT", path, json={"style": "reactions", "options": options})
+    await expect(text).to_have_text(re.compile(r"roles\.\s*🔴\W*Painter$"))
+    await expect(row.get_by_role("button", name="🟠")).to_have_count(0)
+    await api.call("DELETE", f"/guilds/{guild}/role-menus/{message['id']}")
+    await expect(text).to_have_text("Pick your roles.")

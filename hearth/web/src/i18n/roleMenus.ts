@@ -20,7 +20,7 @@ export const roleMenus = texts("roleMenus", {
     channel: "Channel",
     message: "Message",
     defaultMessage: "Pick your roles.",
-    legend: "A list of the emojis and their roles is added to it.",
+    legend: "A list of the emojis and their roles appears below it.",
     posted: "The message is posted, but it has no menu yet.",
     style: "Members pick with",
     buttons: "Buttons",

@@ -5,8 +5,6 @@ import type { Id, Message } from "../../core/api/types.ts";
 import { InteractionType } from "../../core/bots/interactions.ts";
 import type { MenuDraft } from "../../core/community/roleMenus.ts";
 import { apply } from "../../store/index.ts";
-import { myId } from "../../store/users/session.ts";
-import { getMessage } from "../messages/messages.ts";
 import { postMessage } from "../messages/post.ts";
 
 export const listRoleMenus = (guildId: Id): Promise<RoleMenuObject[]> => request("GET", `/guilds/${guildId}/role-menus`);
@@ -16,15 +14,6 @@ export async function postMenuMessage(channelId: Id, content: string, consent: b
   const message = await postMessage(channelId, { content, allowed_mentions: { parse: [] }, archive_consent: consent }, formId);
   apply("MESSAGE_CREATE", message);
   return message.id;
-}
-
-/** Replace the legend in a menu's message, unless somebody else wrote the message or its legend was rewritten by hand. */
-export async function replaceLegend(channelId: Id, messageId: Id, from: string, to: string, consent: boolean): Promise<void> {
-  if (!from || from === to) return;
-  const message = await getMessage(channelId, messageId);
-  if (message.author.id !== myId() || !message.content.includes(from)) return;
-  const body = { content: message.content.replace(from, () => to), allowed_mentions: { parse: [] }, archive_consent: consent };
-  apply("MESSAGE_UPDATE", await request<Message>("PATCH", `/channels/${channelId}/messages/${messageId}`, { body }));
 }
 
 export function saveRoleMenu(channelId: Id, messageId: Id, body: MenuDraft): Promise<RoleMenuObject> {

@@ -5,6 +5,7 @@ import { PAGE, takePage } from "../../core/api/early.ts";
 import { Refusal } from "../../core/api/refusal.ts";
 import { compare } from "../../core/api/snowflake.ts";
 import { type Emoji, type Id, isWebhook, type Message, MessageFlag } from "../../core/api/types.ts";
+import { roleOfReaction } from "../../core/community/roleMenuLegend.ts";
 import { channels, expectThreads, isLive, noteThreads } from "../../store/guilds/channels.ts";
 import { guilds, memberOf } from "../../store/guilds/guilds.ts";
 import { apply } from "../../store/index.ts";
@@ -212,12 +213,16 @@ export async function newest(channelId: Id, limit: number): Promise<Message[]> {
 }
 
 /** Add or remove a reaction. It shows at once, is queued while offline, and is undone if the server refuses. */
-export async function react({ id, channel_id }: Message, emoji: Emoji, on: boolean): Promise<void> {
+export async function react(message: Message, emoji: Emoji, on: boolean): Promise<void> {
+  const { id, channel_id } = message;
   const change = { id, channel_id, emoji, on, at: serverNow() };
+  const send = () => requestDurably(on ? "PUT" : "DELETE", `${path(change)}/reactions/${emojiPath(emoji)}/@me`);
+  // A pick isn't queued, because its emoji may give another role by then.
+  if (roleOfReaction(message, emoji)) return void (await send());
   reactAtOnce(id, emoji, on);
   if ((!seemsConnected() || isQueued(change)) && queueReaction(change)) return;
   try {
-    await requestDurably(on ? "PUT" : "DELETE", `${path(change)}/reactions/${emojiPath(emoji)}/@me`);
+    await send();
     if (on) recordReaction(emoji);
   } catch (error) {
     const isOffline = session.connection !== "ready" || !seemsConnected();

@@ -314,6 +314,8 @@ export interface Message {
   components?: Component[];
   sticker_items?: StickerItem[];
   reactions?: Reaction[];
+  /** The role that each reaction gives, if the message has a role menu. */
+  reaction_roles?: { emoji: Emoji; role_id: Id }[];
   pinned: boolean;
   flags: number;
   nonce?: string | number;

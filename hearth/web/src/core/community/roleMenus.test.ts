@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { Message } from "../api/types.ts";
-import { guessMenu, legendOf, withEmojis } from "./roleMenus.ts";
+import { guessMenu, withEmojis } from "./roleMenus.ts";
 
 const ROLES = [
   { id: "101", name: "Red" },
@@ -40,17 +40,16 @@ test("embeds and components name roles too", () => {
   expect(guess("", ["😂"], { components })).toEqual(["=104", "=102", "🎨=103"]);
 });
 
-test("each reaction gets an emoji of its own, and a line in the legend", () => {
+test("each reaction gets an emoji of its own", () => {
   const options = withEmojis([
     { role_id: "101", emoji: null, label: "" },
     { role_id: "102", emoji: { id: null, name: "🔴" }, label: "" },
     { role_id: "103", emoji: { id: "77", name: "spin", animated: true }, label: "" },
   ]);
-  expect(legendOf({ style: "buttons", single_select: false, options })).toBe("");
-  expect(legendOf({ style: "reactions", single_select: false, options })).toBe("\n\n🟠 <@&101>\n🔴 <@&102>\n<a:spin:77> <@&103>");
+  expect(options.map(({ emoji }) => emoji?.name)).toEqual(["🟠", "🔴", "spin"]);
 });
 
-test("an emoji that two roles share is replaced before the legend is posted", () => {
+test("an emoji that two roles share is replaced", () => {
   const options = ["101", "102"].map((role_id) => ({ role_id, emoji: { id: null, name: "🔴" }, label: "" }));
-  expect(legendOf({ style: "reactions", single_select: false, options: withEmojis(options) })).toBe("\n\n🔴 <@&101>\n🟠 <@&102>");
+  expect(withEmojis(options).map(({ emoji }) => emoji?.name)).toEqual(["🔴", "🟠"]);
 });

@@ -50,17 +50,6 @@ export function withEmojis(options: OptionDraft[]): OptionDraft[] {
   });
 }
 
-function emojiText({ id, name, animated }: Emoji): string {
-  return id ? `<${animated ? "a" : ""}:${name ?? "_"}:${id}>` : (name ?? "");
-}
-
-/** Return the paragraph that follows a menu's text and names each reaction's role. Buttons need none. */
-export function legendOf({ style, options }: MenuDraft): string {
-  if (style === "buttons") return "";
-  const lines = options.map(({ emoji, role_id }) => `${emoji ? emojiText(emoji) : ""} <@&${role_id}>`);
-  return `\n\n${lines.join("\n")}`;
-}
-
 type NamedRole = Pick<Role, "id" | "name">;
 
 /** A button or a select's option. Bots often keep the role's ID in `value`. */

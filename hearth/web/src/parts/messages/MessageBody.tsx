@@ -2,12 +2,14 @@
 import { createMemo, createSignal, type JSX, Show, Suspense, untrack } from "solid-js";
 import { lazy } from "../../ui/loading/lazy.ts";
 import { isOnlyMediaLink } from "../../core/messages/gifs/gif.ts";
+import { withLegend } from "../../core/community/roleMenuLegend.ts";
 import { sentMs } from "../../core/api/snowflake.ts";
 import { full, stamp } from "../../core/time/time.ts";
 import { type Channel, type Message, MessageFlag, MessageType } from "../../core/api/types.ts";
 import { serverText } from "../../i18n/index.ts";
 import { messages as words } from "../../i18n/messages.ts";
 import { editing, setEditing } from "../../store/messages/targets.ts";
+import { roles } from "../../store/guilds/guilds.ts";
 import { isBlocked } from "../../store/users/relationships.ts";
 import { today } from "../../store/time/clock.ts";
 import { Button } from "../../ui/Button.tsx";
@@ -145,7 +147,8 @@ function Text(props: Place): JSX.Element {
   });
   /** Whether the bot lays the message out. It then shows only the files that it names, and changes at each press. */
   const laidOut = () => props.message.flags & MessageFlag.COMPONENTS_V2;
-  const text = createMemo(() => (isOnlyMediaLink(props.message, directProvider()) ? "" : (props.message.flags ?? 0) & SOURCE_MESSAGE_DELETED ? serverText(props.message.content) : props.message.content));
+  const content = () => (isOnlyMediaLink(props.message, directProvider()) ? "" : (props.message.flags ?? 0) & SOURCE_MESSAGE_DELETED ? serverText(props.message.content) : props.message.content);
+  const text = createMemo(() => withLegend(content(), props.message.reaction_roles?.filter((one) => roles[guildId() ?? ""]?.[one.role_id])));
   return (
     <>
       {text() ? <Markdown class={styles.text} text={text()} guildId={guildId()} /> : null}

@@ -12,7 +12,7 @@ import styles from "./Components.module.css";
 import { MessageButton, MessageSelect } from "./Controls.tsx";
 import { FileDisplay, Gallery, Thumbnail } from "./Media.tsx";
 import { OverflowMenu } from "./OverflowMenu.tsx";
-import { offeredRole, RoleMenuButton } from "./RoleMenuButton.tsx";
+import { hasLostRole, offeredRole, RoleMenuButton } from "./RoleMenuButton.tsx";
 
 export default function Components(props: { message: Message }): JSX.Element {
   return (
@@ -67,7 +67,11 @@ function shown(any: Accessor<Kind.Component>, place: { message: Message }): JSX.
       return (
         <Show
           when={offeredRole(as<Kind.Button>(), place.message)}
-          fallback={<MessageButton button={as<Kind.Button>()} message={place.message} />}
+          fallback={
+            <Show when={!hasLostRole(as<Kind.Button>(), place.message)}>
+              <MessageButton button={as<Kind.Button>()} message={place.message} />
+            </Show>
+          }
         >
           {(role) => <RoleMenuButton button={as<Kind.Button>()} role={role()} message={place.message} />}
         </Show>

@@ -19,6 +19,11 @@ export function offeredRole(button: Button, message: Message): Role | undefined 
   return roles[guildOf(message) ?? ""]?.[roleOfButton(button) ?? ""];
 }
 
+/** Return whether a button belongs to a role menu, and its role was deleted. */
+export function hasLostRole(button: Button, message: Message): boolean {
+  return Boolean(message.reaction_roles && roleOfButton(button)) && !offeredRole(button, message);
+}
+
 export function RoleMenuButton(props: { button: Button; role: Role; message: Message }): JSX.Element {
   const [busy, setBusy] = createSignal(false);
   const hasRole = () => memberOf(guildOf(props.message), myId())?.roles.includes(props.role.id) ?? false;

@@ -1,19 +1,12 @@
 // The form of a role menu, for a new message or an existing one.
 import { createMemo, createSignal, createUniqueId, For, Index, type JSX, Show } from "solid-js";
 import { createStore } from "solid-js/store";
-import { listRoleMenus, postMenuMessage, replaceLegend, saveRoleMenu } from "../../../actions/community/roleMenus.ts";
+import { listRoleMenus, postMenuMessage, saveRoleMenu } from "../../../actions/community/roleMenus.ts";
 import { Refusal } from "../../../core/api/refusal.ts";
 import { addFieldWords } from "../../../core/api/refusals.ts";
 import type { RoleMenuObject } from "../../../core/api/schema.ts";
 import type { Channel, Id, Message } from "../../../core/api/types.ts";
-import {
-  guessMenu,
-  legendOf,
-  MAX_OPTIONS,
-  type MenuDraft,
-  type OptionDraft,
-  withEmojis,
-} from "../../../core/community/roleMenus.ts";
+import { guessMenu, MAX_OPTIONS, type MenuDraft, type OptionDraft, withEmojis } from "../../../core/community/roleMenus.ts";
 import { roleMenus } from "../../../i18n/roleMenus.ts";
 import { welcoming } from "../../../i18n/welcoming.ts";
 import { sawNotice } from "../../../store/community/notice.ts";
@@ -97,7 +90,6 @@ export function RoleMenuDialog(props: {
   const suggested = open.find((one) => one.name?.includes("role")) ?? open[0] ?? places[0];
   const [channelId, setChannelId] = createSignal(existing?.channelId ?? suggested?.id ?? "");
   const [messageId, setMessageId] = createSignal(existing?.messageId);
-  let postedLegend = existing && legendOf(existing.draft);
   const [content, setContent] = createSignal<string>(text.defaultMessage);
   const [errors, setErrors] = createSignal<Record<string, string>>({});
   const formId = createUniqueId();
@@ -119,6 +111,9 @@ export function RoleMenuDialog(props: {
     const others = draft.options.filter((option) => option.role_id !== role_id);
     setOptions(usedIds().has(role_id) ? others : [...others, { role_id, emoji: null, label: "" }]);
   };
+  const changeRole = (index: number, role_id: Id) =>
+    // A button's text names its role, so it can't stay for another one.
+    setDraft("options", index, (before) => ({ role_id, label: before.role_id ? "" : before.label }));
   const remove = (index: number) => {
     setOptions(draft.options.filter((_, at) => at !== index));
     [...list.querySelectorAll<HTMLElement>("input[type=checkbox]:enabled, select")].at(-1)?.focus();
@@ -129,19 +124,16 @@ export function RoleMenuDialog(props: {
     draft.options.some((option) => option.role_id) && Boolean(messageId() ?? (channelId() && content().trim()));
   const save = sending(async () => {
     setOptions(draft.options.filter((option) => option.role_id));
-    const legend = legendOf(draft);
     const consent = sawNotice(channelId());
     // If the menu is rejected, the next attempt uses the same message.
-    const id = messageId() ?? (await postMenuMessage(channelId(), content().trim() + legend, consent, formId));
+    const id = messageId() ?? (await postMenuMessage(channelId(), content().trim(), consent, formId));
     setMessageId(id);
-    postedLegend ??= legend;
     try {
       await saveRoleMenu(channelId(), id, draft);
     } catch (error) {
       if (error instanceof Refusal) setErrors(error.fields);
       throw error;
     }
-    await replaceLegend(channelId(), id, postedLegend, legend, consent);
     onSaved?.();
     onClose();
   });
@@ -226,13 +218,13 @@ export function RoleMenuDialog(props: {
                   label={text.role({ number: index + 1 })}
                   value={option().role_id}
                   options={choices(option().role_id)}
-                  onChange={(event) => setDraft("options", index, { role_id: event.currentTarget.value })}
+                  onChange={(event) => changeRole(index, event.currentTarget.value)}
                 />
                 <Show when={draft.style === "buttons"}>
                   <TextField
                     plain
                     label={text.label}
-                    placeholder={text.label}
+                    placeholder={option().role_id ? roleName(option().role_id) : text.label}
                     maxlength="80"
                     dir="auto"
                     autocomplete="off"

@@ -4,7 +4,10 @@ import { lazy } from "../../../ui/loading/lazy.ts";
 import * as actions from "../../../actions/messages/messages.ts";
 import { emojiUrl } from "../../../core/api/cdn.ts";
 import type { Emoji, Message, Reaction } from "../../../core/api/types.ts";
+import { roleOfReaction } from "../../../core/community/roleMenuLegend.ts";
 import { messages as words } from "../../../i18n/messages.ts";
+import { memberOf } from "../../../store/guilds/guilds.ts";
+import { myId } from "../../../store/users/session.ts";
 import { type Box, boxOf } from "../../../ui/beside.ts";
 import { IconButton } from "../../../ui/Button.tsx";
 import { attempt } from "../../../ui/toast.tsx";
@@ -53,6 +56,11 @@ function List(props: Place): JSX.Element {
   const hide = () => soon(() => setNamed(null), HIDE_AFTER_MS);
   // A removed reaction takes its names with it.
   const shown = () => (named() && props.message.reactions?.includes(named()?.reaction as Reaction) ? named() : null);
+  /** In a role menu, the sign is whether the user has the role, however they got it. */
+  const isOn = (reaction: Reaction) => {
+    const roleId = roleOfReaction(props.message, reaction.emoji);
+    return roleId ? (memberOf(props.guildId, myId())?.roles.includes(roleId) ?? false) : reaction.me;
+  };
   return (
     <div class={styles.reactions}>
       <For each={props.message.reactions}>
@@ -60,13 +68,13 @@ function List(props: Place): JSX.Element {
           <button
             type="button"
             class={styles.reaction}
-            aria-pressed={reaction.me}
+            aria-pressed={isOn(reaction)}
             aria-label={words.reaction({ emoji: reaction.emoji.name ?? "", count: reaction.count })}
             onPointerEnter={(event) => event.pointerType !== "touch" && name(reaction, event.currentTarget)}
             onPointerLeave={hide}
             onFocusIn={(event) => event.currentTarget.matches(":focus-visible") && name(reaction, event.currentTarget)}
             onFocusOut={hide}
-            onClick={() => void attempt(() => actions.react(props.message, reaction.emoji, !reaction.me))}
+            onClick={() => void attempt(() => actions.react(props.message, reaction.emoji, !isOn(reaction)))}
           >
             <EmojiImage emoji={reaction.emoji} />
             <span>{reaction.count}</span>
