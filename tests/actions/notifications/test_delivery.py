@@ -243,6 +243,15 @@ async def test_an_idle_client_is_no_reader(app: AppHarness, phones: DeviceEnv):
 
 
 @pytest.mark.low_thresholds
+async def test_the_history_names_an_open_page_that_gets_no_push(app: AppHarness, phones: DeviceEnv):
+    phones.answers[f"phone {BOB}"] = DeliveryResult(result="gone")
+    idle_page = SessionPresence(BOB, "s", "web", PresencePut(afk=True))
+    app.leader_of(BOB).presence.report(idle_page, confirms=True)
+    await say(app, ANN, f"<@{BOB}>")
+    await phones.new(5)
+    assert await phones.why(BOB) == ["never page_open"]
+
+
 async def test_a_push_waits_for_the_read_mark_of_an_open_client(app: AppHarness, phones: DeviceEnv):
     await show(app, BOB, status="idle")
     message = await say(app, ANN, f"<@{BOB}>")

@@ -39,8 +39,6 @@ import { addMessage, editMessage, hasAlertAfter, isOpen, removeMessages } from "
 import { close, show } from "./tray.ts";
 import { BURST } from "./wording.ts";
 
-export { close, show };
-
 const RING_MS = 3000;
 /** How long a page that the Answer button opened waits to learn of the call. */
 const ANSWER_WAIT_MS = 15_000;

@@ -86,7 +86,7 @@ function warnOfSuspendedMicrophone(): void {
   const { text: title, way: body } = text.failure.background;
   const navigate = `/channels/${own.guildId ?? "@me"}/${own.channelId}`;
   const tag = "microphone";
-  const alerts = import("../notifications/alerts.ts");
+  const alerts = import("../notifications/tray.ts");
   playSound("mute");
   alerts.then(({ show }) => show({ title, body, navigate, tag, silent: false })).catch(() => {});
   onCleanup(() => void alerts.then(({ close }) => close(tag)).catch(() => {}));
