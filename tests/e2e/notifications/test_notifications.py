@@ -47,7 +47,8 @@ def _push(title: str, tag: str, navigate: str, **more: Any) -> dict[str, Any]:
 
 async def _open(server: Server, browser: Browser) -> WebUser:
     """Return ann, who wants notifications on this device."""
-    client = Client(server, 0, server.admin_call("create_token", {"user": "ann"})["token"])
+    token = server.admin_call("create_token", {"user": "ann"})["token"]
+    client = Client(server, 0, token, name="ann")
     await client.patch("/users/@me/notification-preferences", {"delay_s": 0})
     await client.close()
     allowed: Any = {"permissions": ["notifications"], "service_workers": "allow"}
