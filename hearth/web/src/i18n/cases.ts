@@ -73,7 +73,7 @@ export const cases = texts("cases", {
   },
   mine: {
     title: "Reports and bans",
-    empty: "You haven't reported anything, and no moderator has acted against you. To report a message or a person, open their menu.",
+    empty: "You have no reports, bans or notices from moderators. To report a message or a person, open their menu.",
     banned: "You're banned from {name}",
     wasBanned: "Your ban from {name} was lifted",
     reason: "Reason for the ban: {reason}",

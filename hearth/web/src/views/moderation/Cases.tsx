@@ -1,5 +1,5 @@
 // A person's own bans with their appeals, moderators' other actions against them, and reports with their outcomes.
-import { createEffect, For, Index, type JSX, Show } from "solid-js";
+import { createEffect, createMemo, For, Index, type JSX, Show } from "solid-js";
 import { createResource } from "../../ui/loading/resource.ts";
 import { appeal, myCases, readNotices, readOutcomes } from "../../actions/moderation/cases.ts";
 import { isNews, keyOf, type MyBan, type MyCases, type MyNotice, type MyReport } from "../../core/moderation/cases.ts";
@@ -32,6 +32,8 @@ export default function Cases(): JSX.Element {
     const unread = mine()?.notices.find((one) => !one.seen);
     if (unread) readNotices(unread.id).catch(() => {});
   });
+  // Reading a notice loads the page again, which must not take the focus from an appeal.
+  const bans = createMemo(() => mine()?.bans, undefined, { equals: (a, b) => JSON.stringify(a) === JSON.stringify(b) });
   // A ban has a card of its own, with the appeal.
   const notices = () => mine()?.notices.filter((one) => one.kind !== "ban") ?? [];
   return (
@@ -40,7 +42,7 @@ export default function Cases(): JSX.Element {
       <LoadError of={found} />
       <Show when={mine()?.bans.length}>
         <ul class={own.cards}>
-          <For each={mine()?.bans}>{(one) => <Ban one={one} />}</For>
+          <For each={bans()}>{(one) => <Ban one={one} />}</For>
         </ul>
       </Show>
       <Show when={notices().length}>
