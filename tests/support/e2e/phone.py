@@ -131,6 +131,8 @@ async def _aim(element: Locator) -> AsyncGenerator[tuple[float, float]]:
 
     Browsers move a touch to a control nearby, whose effect could pass for the expected one.
     """
+    # A list ignores touches for a moment after its rows have moved.
+    await element.page.locator("[data-shifted]").first.wait_for(state="detached")
     watch = await element.evaluate_handle(_WATCH_TOUCH)
     box = await element.bounding_box()
     assert box is not None

@@ -18,6 +18,7 @@ UNTRIED = {
     r"users.auth.sso_removals .*": "No request reaches it. `test_sso_removals.py` does.",
     r"voice.voice_rooms .*": "`test_voice_rooms.py` tries it, with its refusal.",
     r"community.greetings .* MAX_NAMED_MEMBERS": "It shortens a list, and rejects nothing.",
+    r"notifications.push.* MAX_(EDITS|TRACKED_MESSAGES)": "It limits the updates of a push.",
     r"operator.sso_checks .*": "It paces a job, or shortens its alert.",
     r".* MAX_(PROBLEMS|DETAILS|FINDINGS|ROOMS|STAGES|SAMPLE_MEMBERS|WIDGET_MEMBERS|LISTED_RESETS"
     r"|DECISIONS|(MENTION_)?POSTS|(MISSED|COUNTED)_MESSAGES"

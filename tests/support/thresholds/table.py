@@ -160,6 +160,7 @@ OTHER_NUMBERS = {
         *.MAX_COPIES *.MAX_RESULTS *.MAX_DECISIONS *.MAX_MISSED_MESSAGES *.MAX_OVERFLOW_IDS
         *.TITLES_PER_SEARCH *.USERS_PER_LOOKUP actions.messages.user_lookup.* *.TAIL_ROWS
         actions.moderation.member_records.MAX_ACTIONS actions.moderation.undo.manual.MAX_ENTRIES
+        *.MAX_TRACKED_MESSAGES
         *.MAX_EMPTY_ROWS *.MIN_SUSPICIOUS_ROWS *.MEMBERS_PER_SEARCH *.MAX_FEED_ENTRIES
         *.MAX_REMEMBERED_ENTRIES
     """,
