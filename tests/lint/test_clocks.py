@@ -67,6 +67,7 @@ DEADLINES = {
         users/auth/models.py
     """,
     "a job's next run": "notifications/email/models.py webhooks/feeds/models.py",
+    "a record of what somebody was told": "moderation/notices.py",
     "not a deadline of this server": "imports/bridge/models.py moderation/member_records.py",
 }
 """The files in `core/` that store a deadline, by what a correction of the clock does to it."""

@@ -37,6 +37,7 @@ PAGE_ADDRESS = re.compile(
 )
 
 PAGE_ADDRESS_USES = {
+    "views/console/server/Confirmation.tsx": (1, "names the copy that this page is connected to"),
     "actions/messages/media/fileUrls.ts": (1, "this page loads the file"),
     "actions/shell/proxyLogin.ts": (2, "a login must return to this page"),
     "actions/users/signIn.ts": (1, "a login must return to this page"),

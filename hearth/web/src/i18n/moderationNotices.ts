@@ -1,4 +1,4 @@
-// What moderators did to the user or their messages: in a banner, and under Reports and bans.
+// Moderators' actions against the user or their messages: in a banner, and under Reports and bans.
 import { texts } from "./index.ts";
 
 export const moderationNotices = texts("moderationNotices", {

@@ -80,7 +80,7 @@ export type NoticeKind =
   | "messages_deleted"
   | "messages_restored";
 
-/** What moderators did to the user or their messages. */
+/** A moderator's action against the user or their messages. */
 export interface MyNotice {
   id: Id;
   guild_id: Id | null;
