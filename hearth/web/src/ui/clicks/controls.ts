@@ -1,4 +1,4 @@
-// What counts as a control for the click guards, and which controls may be repeated quickly.
+// Tells the click guards which elements are controls, and which of those may be repeated quickly.
 
 const CONTROLS = [
   "button, a[href], summary, select, label",
