@@ -67,9 +67,11 @@ async def _find_hidden(
         return []
     if snapshot.guild is None:
         recipient = snapshot.recipients.get(user_id)
+        if recipient is None or recipient.open:
+            return []
+        await runtime.log.load_heads([aggregate_id])
         last_id = aggregate.last_id(aggregate_id)
-        is_closed = recipient is not None and not recipient.open
-        return [(aggregate_id, None, last_id)] if is_closed and last_id else []
+        return [(aggregate_id, None, last_id)] if last_id else []
     with_badge = {thread.channel.id for thread in snapshot.joined_threads(user_id)}
     thread_ids = [id for id in channel_ids - with_badge if id not in snapshot.channels]
     threads = await runtime.metadata.threads(aggregate_id, thread_ids)

@@ -44,6 +44,8 @@ async function markScopeAsRead(scope: Scope): Promise<void> {
     const withdraw = sayWithUndo(describe(listed.length ? listed : unread), undo);
     void attempt(() => known.saved).then((isSaved) => isSaved || withdraw());
   }
+  // Offline, this waits for the connection, which must not keep the button busy.
+  await Promise.allSettled([hidden.saved]);
   await attempt(async () => {
     const count = await hidden.saved;
     if (unread.length) return;
