@@ -10,6 +10,7 @@ export const voice = texts("voice", {
     waiting: "Reconnecting…",
     paused: "Audio paused",
     failed: "Voice disconnected",
+    ended: "Call ended",
     server: "Waiting for the server…",
     offline: "You're offline",
   },

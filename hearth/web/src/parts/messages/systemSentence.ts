@@ -1,4 +1,4 @@
-// What each type of system message says, in the timeline and in every preview and label.
+// The sentence of each type of system message, for the timeline and for every preview and label.
 import { isolate } from "../../core/messages/markup/bidi.ts";
 import { isThread } from "../../core/threads/threads.ts";
 import type { Channel, Message } from "../../core/api/types.ts";

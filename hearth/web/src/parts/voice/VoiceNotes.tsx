@@ -23,6 +23,7 @@ import styles from "./VoiceNotes.module.css";
 export function phaseWords(): string {
   const status = callStatus();
   if (status === "none") return "";
+  if (own.failure?.unanswered) return text.phase.ended;
   if (own.phase === "failed" || own.phase === "connected") return text.phase[status];
   if (session.connection === "ready") return text.phase[own.again ? "waiting" : status];
   return navigator.onLine ? text.phase.server : text.phase.offline;

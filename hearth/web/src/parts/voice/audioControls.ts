@@ -1,4 +1,4 @@
-// What the microphone and headphones buttons show and do, in every bar that has them.
+// The icon, label and action of the microphone and headphones buttons, in every bar that has them.
 import { retryMicrophone, setDeafened, setMuted } from "../../actions/voice/voice.ts";
 import { voice as text } from "../../i18n/voice.ts";
 import { headphonesSign, microphoneSign, type OwnSign } from "../../store/voice/signs.ts";

@@ -1,4 +1,4 @@
-// What a stage asks of the user while they look at something else: an invitation, or requests to speak.
+// A stage's invitation and requests to speak, for a user who is looking at something else.
 import { createSignal } from "solid-js";
 import type { Channel, VoiceState } from "../../core/api/types.ts";
 import { channels, may } from "../../store/guilds/channels.ts";

@@ -1,4 +1,4 @@
-// Who can be heard and who can hear. Every microphone and headphones sign, and its label, comes from here.
+// The source of every microphone and headphones sign, and of its label.
 import type { VoiceState } from "../../core/api/types.ts";
 import { voice as text } from "../../i18n/voice.ts";
 import { hearingRestriction, speakingRestriction } from "./restriction.ts";
