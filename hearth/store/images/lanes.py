@@ -41,10 +41,9 @@ def classify_image(image: Image.Image, *, size: int, side: int, is_animation: bo
     """
     is_drafted = image.format in ("JPEG", "MPO") and not image.info.get("progressive")
     needs_memory = image.width * image.height > MAX_QUICK_PIXELS and not is_drafted
-    if needs_memory or min(side, max(image.size)) > MAX_QUICK_SIDE:
-        raise TooSlow("long" if is_animation and not needs_memory else "large")
+    max_bytes = MAX_QUICK_ANIMATION_BYTES if is_animation else MAX_QUICK_BYTES
     lane = "long" if is_animation else "large"
-    if size > (MAX_QUICK_ANIMATION_BYTES if is_animation else MAX_QUICK_BYTES):
+    if needs_memory or size > max_bytes or min(side, max(image.size)) > MAX_QUICK_SIDE:
         raise TooSlow(lane)
     return lane
 

@@ -58,7 +58,7 @@ FIRST_RETRY_S, LAST_RETRY_S = 600.0, 7 * 86_400.0
 """A variant may have failed only because the machine was busy, so it is tried ever more rarely."""
 
 MAX_CONVERSIONS, CONVERSION_RETRY_S = 4, 2.0
-"""Maximum running or queued conversions. Each holds its original in memory."""
+"""Beyond this, only people without a conversion get one. Each holds its original in memory."""
 
 CHUNK_BYTES = 256 * 1024
 
@@ -99,7 +99,8 @@ class ImagePool:
         self._verified_since = time.monotonic()
         self._banners = BoundedDict[tuple[WidgetBanner, bytes | None], bytes](MAX_CACHED_BANNERS)
         self._failures = BoundedDict[bytes, _Failure](MAX_FAILURES)
-        self._conversions = FairQueue()
+        # Everybody whom `is_full` admits has a slot, so a quick crop never waits for a slow one.
+        self._conversions = FairQueue(2 * MAX_CONVERSIONS, per_person=1)
         self._drawings = FairQueue()
         path.mkdir(mode=0o700, parents=True, exist_ok=True)
         for left in path.iterdir():

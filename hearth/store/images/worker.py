@@ -429,6 +429,9 @@ def _encode_preview(
         if is_compact and can_show_original:
             return b""
         max_bytes = None  # The limit is meant for one frame, and would ruin an animation.
+    elif can_show_original:
+        # An original within the limit looks better than a preview that was squeezed below it.
+        max_bytes = request["max_bytes"] if original_bytes > request["max_bytes"] else None
     else:
         max_bytes = min(request["max_bytes"], max(original_bytes, MIN_PREVIEW_BYTES))
     data = _encode_variant(request, source_type, image, count, max_bytes)

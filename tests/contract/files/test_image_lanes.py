@@ -53,7 +53,11 @@ async def preview_of(rig, data, size=128, *, animated=True):
 
 @pytest.mark.parametrize(
     ("lane", "sample"),
-    [("long", lambda: film(10)), ("large", lambda: encode(quadrants(2200, 2000), "PNG"))],
+    [
+        ("long", lambda: film(10)),
+        ("long", lambda: recording(2, side=2100)),
+        ("large", lambda: encode(quadrants(2200, 2000), "PNG")),
+    ],
 )
 async def test_slow_work_waits_in_its_lane_while_a_photo_passes(rig, lane, sample):
     queue = rig.pool._workers._lanes[lane]
@@ -69,6 +73,20 @@ async def test_slow_work_waits_in_its_lane_while_a_photo_passes(rig, lane, sampl
     assert (await slow)[1].width > 0
 
 
+async def test_a_crop_passes_the_slow_crops_of_somebody_else(rig):
+    def crop(person, data):
+        with on_behalf_of(person):
+            return asyncio.create_task(
+                rig.pool.convert(data, "webp", 16, max_bytes=9999, crop=None)
+            )
+
+    async with rig.pool._workers._lanes["long"].turn():
+        slow = [crop("ann", film(10)) for _ in range(2)]
+        await asyncio.wait_for(crop("bob", noise(8, 8)), 20)
+        assert not any(task.done() for task in slow)
+    await asyncio.gather(*slow)
+
+
 def test_quick_work_is_interrupted_when_its_budget_ends(monkeypatch):
     monkeypatch.setattr(lanes, "QUICK_CPU_S", 0.02)
     with pytest.raises(lanes.TooSlow) as caught, lanes.quick_budget("large"):
@@ -79,6 +97,11 @@ def test_quick_work_is_interrupted_when_its_budget_ends(monkeypatch):
 @pytest.mark.parametrize("sample", [lambda: recording(60), lambda: still("gif", 8, 8)])
 async def test_a_compact_original_is_its_own_preview(rig, sample):
     assert await preview_of(rig, sample(), size=512) is None
+
+
+async def test_a_preview_is_not_blurred_to_undercut_a_small_original(rig):
+    dots = Image.frombytes("1", (400, 400), random.Random(1).randbytes(400 * 400 // 8))
+    assert await preview_of(rig, encode(dots, "PNG"), size=512) is None
 
 
 async def test_a_still_preview_never_falls_back_to_an_animation(rig):
