@@ -7,6 +7,7 @@ from heapq import heapify, heappop, heappush
 from hearth.actions.messages.automod import has_external_invite
 from hearth.actions.messages.render import can_read_content, decode_messages
 from hearth.actions.moderation.automod_rules import build_rule, compile_matcher
+from hearth.core.batches import batched
 from hearth.core.errors import MISSING_ACCESS, ApiError
 from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.member_table import copy_members
@@ -44,6 +45,9 @@ SAMPLE_SIZE = 1000
 """Number of messages that a dry run reads."""
 
 MAX_LISTED_MATCHES = 100
+
+NAMES_PER_TURN = 200
+"""The community's own messages are matched between two such batches."""
 
 _PAGE_SIZE = 50
 
@@ -165,17 +169,19 @@ async def _scan_names(
     snapshot, wall_ms = scope.snapshot, scope.runtime.wall_ms()
     members = copy_members(snapshot.members)
 
-    def match_all() -> list[tuple[Member, Violation]]:
+    def match_all(batch: list[Member]) -> list[tuple[Member, Violation]]:
         user = scope.aggregate.user
         results = (
-            (member, match_profile(rule, matcher, member, user(member.user_id)))
-            for member in members
+            (member, match_profile(rule, matcher, member, user(member.user_id))) for member in batch
         )
         return [(member, violation) for member, violation in results if violation is not None]
 
+    matches: list[tuple[Member, Violation]] = []
+    for batch in batched(members, NAMES_PER_TURN):
+        matches += await automod_threads.run(partial(match_all, batch))
     violations = [
         (member, violation)
-        for member, violation in await automod_threads.run(match_all)
+        for member, violation in matches
         if not is_exempt(rule, member)
         and is_subject_to_automod(snapshot, member, scope.aggregate.user(member.user_id), wall_ms)
     ]

@@ -1,10 +1,14 @@
 """A costly rule can't be saved, and no message passes because a budget has run out."""
 
+from unittest.mock import AsyncMock
+
 import pytest
 from msgspec.structs import replace
 
+from hearth.actions.moderation import automod_dry_run
 from hearth.core.errors import INVALID_FORM, MESSAGE_BLOCKED, ApiError
 from hearth.core.moderation.automod.keywords import KeywordMatcher
+from hearth.runtime.state.automod import automod_threads
 from tests.support.actions.app import ANN, BOB, GUILD, TEXT
 from tests.support.actions.automod import ALERT, CATS, rule
 
@@ -45,7 +49,8 @@ async def test_a_long_match_gets_its_verdict_from_a_thread(app):
 async def test_an_exhausted_budget_refuses_the_message_of_those_whom_the_rule_covers(app):
     at = await rule(app, actions=[ALERT])
     # A rule that an earlier version has accepted.
-    keywords = tuple(start + word for word in OVERLAPPING for start in ("", "*"))
+    forms = "{}", "*{}", "{}*"
+    keywords = tuple(form.format("a" * length) for length in range(1, 60) for form in forms)
     costly = replace((await app.snapshot()).automod_rules[at["rule_id"]], keywords=keywords)
     app.leader.publish(await app.leader.load_aggregate(GUILD), [costly])
     text = "b" + "a" * 1990 + "b"
@@ -68,3 +73,19 @@ async def test_a_text_that_breaks_the_matcher_is_not_posted(app, monkeypatch):
     with pytest.raises((IndexError, ApiError)):
         await say(app, BOB, "hello")
     assert await app.call("list_messages", ANN, channel_id=TEXT) == []
+
+
+async def test_a_dry_run_over_names_lets_messages_go_in_between(app, monkeypatch):
+    run = AsyncMock(wraps=automod_threads.run)
+    monkeypatch.setattr(automod_threads, "run", run)
+    monkeypatch.setattr(automod_dry_run, "NAMES_PER_TURN", 1)
+    body = {
+        "name": "Names",
+        "trigger_type": 6,
+        "event_type": 2,
+        "trigger_metadata": {"keyword_filter": ["bob"]},
+        "actions": [{"type": 4}],
+    }
+    result = await app.call("dry_run_auto_moderation_rule", ANN, body, guild_id=GUILD)
+    assert result["caught"] == 1
+    assert run.await_count > result["checked"] > 1

@@ -6,6 +6,7 @@ import re
 import pytest
 
 from hearth.core.moderation.automod.budget import (
+    LONGEST_MESSAGE,
     MAX_INLINE_STEPS,
     OCCURRENCE_STEPS,
     Budget,
@@ -89,3 +90,11 @@ def test_positions_count_repetitions_written_out(pattern, positions):
 def test_drawn_out_spellings_of_a_word_are_not_costly():
     matcher = matcher_of(keywords=tuple("nope" + "e" * count for count in range(50)))
     assert matcher.find_costly_keyword(allowed=False) is None
+
+
+def test_the_largest_rule_finishes_a_long_message_with_markup():
+    matcher = matcher_of(patterns=tuple(f"{letter}#.{{298}}" for letter in "abcdefghij"))
+    sentence = "The **café** opens at 5… :tada: and has ||free cake|| for all. "
+    text = (sentence * LONGEST_MESSAGE)[:LONGEST_MESSAGE]
+    assert not matcher.has_costly_patterns
+    assert matcher.find(Submission.from_texts(text)) is None

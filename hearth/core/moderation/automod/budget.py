@@ -13,8 +13,8 @@ LONGEST_MESSAGE = 4000
 MAX_STEPS_PER_PASS = 12_000_000
 """A rule that needs more for one pass over the longest message can't be saved."""
 
-MAX_STEPS = 4 * MAX_STEPS_PER_PASS
-"""The budget of a rule for a submission, which has several variants of each text."""
+MAX_STEPS = 10 * MAX_STEPS_PER_PASS
+"""The budget of a rule for a submission. An ordinary text with markup has seven variants."""
 
 MAX_INLINE_STEPS = 200_000
 """The budget of all rules together on the event loop."""
