@@ -24,7 +24,7 @@ SETTLE_MS = 1500
 
 
 async def save(page: Page, name: str, scheme: Literal["dark", "light"] = "dark") -> None:
-    """Write a screenshot with a palette, which keeps the repository small."""
+    """Write a screenshot. A palette would be smaller, but it merges the panes' similar colors."""
     await page.emulate_media(color_scheme=scheme)
     await page.wait_for_load_state("networkidle")
     await page.wait_for_timeout(SETTLE_MS)
@@ -35,7 +35,7 @@ async def save(page: Page, name: str, scheme: Literal["dark", "light"] = "dark")
     image = Image.open(BytesIO(await page.screenshot())).convert("RGB")
     width = await page.evaluate("innerWidth")
     file = ROOT / "docs" / "images" / f"{name}-{width}-{scheme}.png"
-    image.quantize(256, Image.Quantize.MAXCOVERAGE, kmeans=1000).save(file, optimize=True)
+    image.save(file, optimize=True)
 
 
 async def take_tour(page: Page, server: Server, demo: Demo) -> None:
@@ -95,5 +95,7 @@ async def replace_screenshots(browser: Browser, server: Server) -> None:
     async with sample.online(ACTIVITIES):
         owner = await WebUser.open(browser, server, OWNER, viewport={"width": 1440, "height": 900})
         await take_tour(owner.page, server, sample)
-        await show_phone(browser, server, sample)
         await show_call(owner.page, server, sample)
+        # The phone's login would put an alert into the other pictures.
+        await owner.page.close()
+        await show_phone(browser, server, sample)
