@@ -90,8 +90,8 @@ test.each([
 
 test.each(["log", "logout"])("%s offers Log out, but Enter doesn't take it", (query) => {
   const rows = rankResults([], listCommands(), query, undefined, { index });
-  expect(rows.map(({ name }) => name)).toContain("Log out");
-  expect(defaultResult(rows, query)?.name).not.toBe("Log out");
+  expect(rows.map(({ id }) => id)).toContain("menu Log out ");
+  expect(defaultResult(rows, query)?.id).not.toBe("menu Log out ");
 });
 
 test("a row opens its tab, whether the page loads later or is open already", () => {
