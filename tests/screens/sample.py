@@ -156,13 +156,13 @@ async def _add_messages(sample: Demo) -> None:
             await sample.request(member, "PUT", f"{messages}/{message}/reactions/{emoji}/@me")
 
     lake = {"lake.jpg": media.encode(media.landscape(1500, 520), "JPEG", quality=92)}
-    photo = await say("hedgehog", "Last night at the lake. The rest is in $photos", files=lake)
+    photo = await say("hedgehog", "Last night at the lake. More in $photos", files=lake)
     await react(photo, "😍", OWNER, "panda", "swan", "otter")
     await react(photo, "🔥", "fox", "badger")
-    question = await say("fox", "Who's in for **game night**? We meet in $Lobby at eight.")
+    question = await say("fox", "Who's in for **game night** on Friday?")
     await say("otter", "Me! I'll bring cinnamon rolls.", message_reference={"message_id": question})
     rules = {"House rules.pdf": b"%PDF-1.4\n".ljust(84_000)}
-    handout = await say("panda", "Here are the house rules, now with dragons 🐉", files=rules)
+    handout = await say("panda", "The house rules, now with dragons 🐉", files=rules)
     await react(handout, "🎲", "fox", "otter", "badger")
     await say("swan", "I'm new here. Is there room for one more?")
     await say(OWNER, "Always. Welcome, $swan!")
