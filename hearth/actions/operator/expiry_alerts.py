@@ -126,13 +126,14 @@ async def _update_retention_alert(runtime: Runtime) -> None:
 async def _describe_rule(runtime: Runtime, rule: RetentionRule) -> str:
     if rule.guild_id is None:
         return rule.limits.describe(None)
-    snapshot = await runtime.load_membership(rule.guild_id, ())
-    if snapshot is None or snapshot.guild is None:
+    # SQL has the names even while the guild's leader is down.
+    guild_name = (await runtime.metadata.get_guild_names([rule.guild_id])).get(rule.guild_id)
+    if guild_name is None:
         return "Another rule belongs to a deleted community."
     if rule.channel_id is None:
-        return rule.limits.describe(snapshot.guild.name)
-    channel = snapshot.channels.get(rule.channel_id)
-    return rule.limits.describe(snapshot.guild.name, channel.name if channel else "deleted-channel")
+        return rule.limits.describe(guild_name)
+    channel_name = await runtime.metadata.get_channel_name(rule.channel_id)
+    return rule.limits.describe(guild_name, channel_name)
 
 
 async def _update_undo_period_alert(runtime: Runtime) -> None:

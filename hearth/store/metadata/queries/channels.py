@@ -78,6 +78,12 @@ class ChannelQueries(BaseQueries):
         )
         return await self._ids("guild_id", source)
 
+    async def get_channel_name(self, channel_id: int) -> str | None:
+        """Return a channel's name, even if it is deleted, without loading its guild."""
+        query = "SELECT name FROM channels WHERE id = ?"
+        row = await self._database.read(lambda sql: sql.one(query, (channel_id,)))
+        return None if row is None else str(row[0])
+
     async def aggregate_id_of(self, channel_id: int) -> int | None:
         """Return a channel's aggregate ID: the guild's ID, or the channel's own for a DM."""
         return await self._database.read_batched(_load_aggregate_ids, channel_id)
