@@ -55,8 +55,8 @@ export const guildLabels = {
   },
   requests: { "raids.requests": "title show(waiting approved rejected) approve reject reason" },
   raids: {
-    raids: `title calm end raise admitAll removeAll banAll pauses invites(invitesQueue) resume open dms automatic limit(follow
-      launch learned peak) channel(noChannel)`,
+    raids: `title calm end raise admitAll removeAll banAll pauses invites(invitesQueue) resume open dms automatic limit(follow)
+      channel(noChannel)`,
   },
   reports: { cases: "categories reports.context reports.answer" },
   automod: {
