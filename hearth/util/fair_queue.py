@@ -16,7 +16,7 @@ from typing import TypeVar
 T = TypeVar("T")
 
 Requester = tuple[Hashable, ...]
-"""Whom work is charged to: a user or an address, and then the community if there is one."""
+"""The user or address that work is charged to, and then the community if there is one."""
 
 _SERVER: Requester = ("server",)
 
@@ -39,7 +39,7 @@ def on_behalf_of(person: int | str = 0, community: int = 0) -> Generator[None]:
 
 @dataclass(slots=True)
 class _Usage:
-    """What one person or community has in a queue."""
+    """The tasks of one person or community in a queue."""
 
     served_at: int
     """When it arrived, or last took or left a slot."""

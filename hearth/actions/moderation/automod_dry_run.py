@@ -46,7 +46,7 @@ SAMPLE_SIZE = 1000
 
 MAX_LISTED_MATCHES = 100
 
-NAMES_PER_TURN = 200
+NAME_BATCH_SIZE = 200
 """The community's own messages are matched between two such batches."""
 
 _PAGE_SIZE = 50
@@ -177,7 +177,7 @@ async def _scan_names(
         return [(member, violation) for member, violation in results if violation is not None]
 
     matches: list[tuple[Member, Violation]] = []
-    for batch in batched(members, NAMES_PER_TURN):
+    for batch in batched(members, NAME_BATCH_SIZE):
         matches += await automod_threads.run(partial(match_all, batch))
     violations = [
         (member, violation)

@@ -51,7 +51,7 @@ VERIFY_INTERVAL_S = 600.0
 MAX_CACHED_BANNERS = 64
 """Widget banners kept in memory, a few kilobytes each."""
 
-MAX_FAILURES = 10_000
+MAX_CACHED_FAILURES = 10_000
 """Variants that failed are remembered, so that a bad image is not decoded for every reader."""
 
 FIRST_RETRY_S, LAST_RETRY_S = 600.0, 7 * 86_400.0
@@ -98,7 +98,7 @@ class ImagePool:
         self._verified: set[bytes] = set()
         self._verified_since = time.monotonic()
         self._banners = BoundedDict[tuple[WidgetBanner, bytes | None], bytes](MAX_CACHED_BANNERS)
-        self._failures = BoundedDict[bytes, _Failure](MAX_FAILURES)
+        self._failures = BoundedDict[bytes, _Failure](MAX_CACHED_FAILURES)
         # Everybody whom `is_full` admits has a slot, so a quick crop never waits for a slow one.
         self._conversions = FairQueue(2 * MAX_CONVERSIONS, per_person=1)
         self._drawings = FairQueue()

@@ -78,7 +78,7 @@ async def test_a_text_that_breaks_the_matcher_is_not_posted(app, monkeypatch):
 async def test_a_dry_run_over_names_lets_messages_go_in_between(app, monkeypatch):
     run = AsyncMock(wraps=automod_threads.run)
     monkeypatch.setattr(automod_threads, "run", run)
-    monkeypatch.setattr(automod_dry_run, "NAMES_PER_TURN", 1)
+    monkeypatch.setattr(automod_dry_run, "NAME_BATCH_SIZE", 1)
     body = {
         "name": "Names",
         "trigger_type": 6,

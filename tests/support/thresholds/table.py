@@ -125,6 +125,7 @@ OTHER_NUMBERS = {
         *_S *_MS *_HOURS *_DAYS *_MINUTES *_PER_DAY *_PER_MINUTE *_RATE *_BITS *_SHIFT *_SIDE
         *_PX *_HEIGHT *_DEPTH *_QUALITY *PORT *.EXIT_* *.SPAM_THRESHOLD *.MAX_RATIO
         *.FULL_VOLUME *._PEAK *_NITS *._THREAD_STARTER *.AVATAR_SIZE *.LOOP_STEPS_PER_REQUEST
+        *.OCCURRENCE_STEPS store.images.*_PIXELS
         net.gateway.protocol.* net.gateway.websocket.frames.* store.messages.tombstones.[A-Z]*
         net.cluster.channel_heads.SHARDS
     """,

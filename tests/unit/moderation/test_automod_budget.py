@@ -6,8 +6,8 @@ import re
 import pytest
 
 from hearth.core.moderation.automod.budget import (
-    LONGEST_MESSAGE,
     MAX_INLINE_STEPS,
+    MAX_MESSAGE_LENGTH,
     OCCURRENCE_STEPS,
     Budget,
     BudgetExceededError,
@@ -95,6 +95,6 @@ def test_drawn_out_spellings_of_a_word_are_not_costly():
 def test_the_largest_rule_finishes_a_long_message_with_markup():
     matcher = matcher_of(patterns=tuple(f"{letter}#.{{298}}" for letter in "abcdefghij"))
     sentence = "The **café** opens at 5… :tada: and has ||free cake|| for all. "
-    text = (sentence * LONGEST_MESSAGE)[:LONGEST_MESSAGE]
+    text = (sentence * MAX_MESSAGE_LENGTH)[:MAX_MESSAGE_LENGTH]
     assert not matcher.has_costly_patterns
     assert matcher.find(Submission.from_texts(text)) is None

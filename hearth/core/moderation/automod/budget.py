@@ -8,7 +8,7 @@ from collections.abc import Iterable
 OCCURRENCE_STEPS = 400
 """The cost of checking one occurrence of a keyword. It counts extra, because it holds the GIL."""
 
-LONGEST_MESSAGE = 4000
+MAX_MESSAGE_LENGTH = 4000
 
 MAX_STEPS_PER_PASS = 12_000_000
 """A rule that needs more for one pass over the longest message can't be saved."""
@@ -49,6 +49,6 @@ def find_densest(keywords: Iterable[str]) -> tuple[int, str]:
             prefixes.pop()
         prefixes.append(keyword)
         period = (keyword * 2).find(keyword, 1)
-        steps = LONGEST_MESSAGE // period * len(prefixes) * OCCURRENCE_STEPS
+        steps = MAX_MESSAGE_LENGTH // period * len(prefixes) * OCCURRENCE_STEPS
         densest = max(densest, (steps, keyword))
     return densest

@@ -14,7 +14,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.core.moderation.automod.budget import (
-    LONGEST_MESSAGE,
+    MAX_MESSAGE_LENGTH,
     MAX_STEPS_PER_PASS,
     OCCURRENCE_STEPS,
     Budget,
@@ -152,7 +152,7 @@ class KeywordMatcher:
     @property
     def has_costly_patterns(self) -> bool:
         """Whether the patterns together could exceed the budget on a long message."""
-        return sum(self._positions) * LONGEST_MESSAGE > MAX_STEPS_PER_PASS
+        return sum(self._positions) * MAX_MESSAGE_LENGTH > MAX_STEPS_PER_PASS
 
     def find_costly_keyword(self, *, allowed: bool) -> str | None:
         """Return a keyword, or an `allowed` word, whose repetition would exceed the budget."""
