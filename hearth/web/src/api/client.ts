@@ -66,7 +66,7 @@ export function whenAnswered(tell: () => void): void {
   answered = tell;
 }
 
-let changing: (method: string, path: string) => void = () => {};
+let changing: (method: string, path: string, body: unknown) => void = () => {};
 
 /** Call `tell` before each attempt of a request other than a GET. */
 export function whenChanging(tell: typeof changing): void {
@@ -156,7 +156,7 @@ export async function request<T = unknown>(method: string, path: string, options
     try {
       const send = () => {
         options.beforeAttempt?.();
-        if (method !== "GET") changing(method, path);
+        if (method !== "GET") changing(method, path, options.body);
         sentAt = performance.now();
         attempts += 1;
         if (setsState) headers["X-Hearth-Change"] = changeHeader(changeId);

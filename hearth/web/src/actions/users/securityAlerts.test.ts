@@ -70,9 +70,6 @@ test("a new device announces neither its own login nor earlier alerts, and asks 
 });
 
 test.each([
-  ["PATCH", "/users/@me", "email_changed"],
-  ["PATCH", "/users/@me", "username_changed"],
-  ["PATCH", "/applications/1", "app_url_added"],
   ["POST", "/users/@me/mfa/webauthn/credentials", "passkey_added"],
   ["POST", "/users/@me/sso/identities", "identity_added"],
   ["POST", "/users/@me/recovery-key", "recovery_key_created"],
@@ -81,7 +78,6 @@ test.each([
   ["POST", "/oauth2/authorize?client_id=1", "app_authorized"],
   ["POST", "/applications/1/bot/reset", "bot_token_reset"],
   ["POST", "/applications/1/reset", "app_secret_reset"],
-  ["PATCH", "/applications/1", "app_changed"],
 ])("%s %s explains one %s, but not a later one from a copy of the token", async (method, path, type) => {
   await request(method, path);
   happen(type, { current: true });
@@ -89,6 +85,40 @@ test.each([
   expect(await announced()).toEqual([]);
   happen(type, { current: true });
   expect(await announced()).toEqual([type]);
+});
+
+test.each([
+  ["/users/@me", "email", "email_removed"],
+  ["/users/@me", "username", "username_changed"],
+  ["/applications/1", "redirect_uris", "app_url_added"],
+  ["/applications/1", "interactions_endpoint_url", "app_changed"],
+  ["/guilds/1", "owner_id", "guild_transferred"],
+])("only an edit of %s with the field %s explains %s", async (path, field, type) => {
+  await request("PATCH", path, { body: { [field]: null } });
+  happen(type, { current: true });
+  expect(await announced()).toEqual([]);
+  await request("PATCH", path, { body: { description: "Hello", [field]: undefined } });
+  happen(type, { current: true });
+  expect(await announced()).toEqual([type]);
+});
+
+test("a copy of the token that repeats an approval right away is announced, at every check", async () => {
+  await request("POST", "/auth/login-code/approve");
+  happen("login", { approved: true });
+  const stolen = happen("login", { approved: true });
+  await announced();
+  await announced();
+  expect(securityAlerts()).toEqual([stolen]);
+});
+
+test("one request explains all events of its moment, and the next one its own", async () => {
+  const save = () => request("PATCH", "/applications/1", { body: { redirect_uris: [] } });
+  await save();
+  const first = happen("app_url_added", { current: true });
+  history.unshift({ ...first, id: idAt(Date.now() + 1) });
+  await save();
+  happen("app_url_added", { current: true });
+  expect(await announced()).toEqual([]);
 });
 
 test("a change here explains neither another kind nor another session's", async () => {

@@ -3,8 +3,7 @@ import { request } from "../../api/client.ts";
 import type { SecurityEventObject, SecurityHistoryObject } from "../../core/api/schema.ts";
 import { compare, rawIdAt } from "../../core/api/snowflake.ts";
 import type { Id } from "../../core/api/types.ts";
-import { isOwnEvent } from "../../core/users/securityEvents.ts";
-import { alertMark, dismissAlertsThrough, ownChanges, setSecurityAlerts } from "../../store/users/securityAlerts.ts";
+import { alertMark, dismissAlertsThrough, setSecurityAlerts, unexplainedAlerts } from "../../store/users/securityAlerts.ts";
 import { token } from "../../store/users/session.ts";
 
 const PAGE_SIZE = 50;
@@ -33,8 +32,7 @@ export async function checkSecurityAlerts(): Promise<void> {
   const session = token();
   const { events, since } = await listUnseenEvents();
   if (check !== checks || session !== token()) return;
-  const changes = ownChanges();
-  const alerts = events.filter((event) => event.alert && !isOwnEvent(event, changes));
+  const alerts = unexplainedAlerts(events);
   // With a mark, the alerts outlast a logout. Without alerts, the next page load needs no request.
   dismissAlertsThrough(alerts.length ? since : (events[0]?.id ?? since));
   setSecurityAlerts(alerts);

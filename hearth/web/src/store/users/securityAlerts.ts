@@ -4,7 +4,7 @@ import type { SecurityEventObject } from "../../core/api/schema.ts";
 import { compare, newer } from "../../core/api/snowflake.ts";
 import type { Id } from "../../core/api/types.ts";
 import { serverNow } from "../../core/time/serverClock.ts";
-import { eventTypesOf, type OwnChange } from "../../core/users/securityEvents.ts";
+import { claimEvent, eventTypesOf, type OwnChange } from "../../core/users/securityEvents.ts";
 import type { Reducers } from "../events.ts";
 import { keep, read, watchOtherTabs } from "../shell/kept.ts";
 import { myId } from "./session.ts";
@@ -56,12 +56,20 @@ export function dismissAlertsThrough(id: Id): void {
   setMarks(all);
 }
 
-export const ownChanges = (): OwnChange[] => read<OwnChange[]>(OWN_CHANGES, []);
+const ownChanges = (): OwnChange[] => read<OwnChange[]>(OWN_CHANGES, []);
 
 /** Remember a request if it may cause an event, so that no tab takes that event for an intruder's. */
-export function noteOwnChange(method: string, path: string): void {
-  const types = eventTypesOf(method, path);
-  if (types) keep(OWN_CHANGES, [...ownChanges(), { types, at: serverNow() }].slice(-MAX_OWN_CHANGES));
+export function noteOwnChange(method: string, path: string, body: unknown): void {
+  const types = eventTypesOf(method, path, body);
+  if (types.length) keep(OWN_CHANGES, [...ownChanges(), { types, at: serverNow() }].slice(-MAX_OWN_CHANGES));
+}
+
+/** Return the alerts that this browser didn't cause. `events` has the newest first, and so has the result. */
+export function unexplainedAlerts(events: SecurityEventObject[]): SecurityEventObject[] {
+  const changes = ownChanges();
+  const alerts = events.toReversed().filter((event) => event.alert && !claimEvent(event, changes));
+  if (changes.length) keep(OWN_CHANGES, changes);
+  return alerts.toReversed();
 }
 
 export const reducers: Reducers = {
