@@ -6,7 +6,7 @@ from playwright.async_api import Browser, Request, expect
 
 from tests.support.e2e.accessibility import Inspector
 from tests.support.e2e.browser import WebUser, create_invite, navigate, visitor
-from tests.support.harness import Client, Server, poll_until
+from tests.support.harness import PASSWORD, Client, Server, poll_until
 
 Clients = Callable[[str], Client]
 
@@ -104,3 +104,18 @@ async def test_a_link_replaces_another_account_only_after_its_logout(
 
     await poll_until(is_logged_out)
     assert eye.faults == []
+
+
+async def test_a_scanned_code_outlasts_the_logout_of_another_account(
+    server: Server, browser: Browser, clients: Clients
+) -> None:
+    guild = (await clients("ann").get("/users/@me/guilds")).body[0]["id"]
+    page = (await WebUser.open(browser, server, "ann", path=f"/channels/{guild}")).page
+    await page.locator("[data-composer]").fill("half a thought")
+    code = await clients("bob").post("/auth/login-code", {"password": PASSWORD})
+    await navigate(page, "/login/code#" + code.body["url"].partition("#")[2])
+    await page.get_by_role("button", name="Log out and continue").click()
+    await page.get_by_role("dialog").get_by_role("button", name="Log out").click()
+    await expect(page.get_by_role("heading", name="Log in as bob?")).to_be_visible()
+    await page.get_by_role("button", name="Log in", exact=True).click()
+    await expect(page.get_by_text("You'll then be logged in here as bob.")).to_be_visible()

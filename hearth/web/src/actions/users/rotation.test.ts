@@ -4,9 +4,9 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { ann, ready, TEXT } from "../../../tests/support/session.ts";
 import { request } from "../../api/client.ts";
 import { keep, read } from "../../store/shell/kept.ts";
-import { seemsConnected, session, token } from "../../store/users/session.ts";
+import { ended, seemsConnected, session, token } from "../../store/users/session.ts";
 import { disableTotp, enableTotp } from "./mfa.ts";
-import { changeAccount, endSessions, enter, logOut } from "./session.ts";
+import { changeAccount, endSessions, enter, logOut, resume } from "./session.ts";
 
 vi.mock("../../gateway/network.ts");
 vi.mock("../../gateway/pool.ts");
@@ -122,6 +122,23 @@ test("every tab says that an unanswered change was probably saved", async () => 
   expect(session.reason).toContain("probably saved");
 });
 
+test("a reload still says that an unanswered change was probably saved, until the next login", async () => {
+  const changed = changePassword().catch(() => {});
+  await wait();
+  revoke();
+  rotation.reject(new TypeError("Failed to fetch"));
+  await wait(10_000);
+  await changed;
+  const reasonAfterReload = () => {
+    ended("");
+    resume();
+    return session.reason;
+  };
+  expect(reasonAfterReload()).toContain("probably saved");
+  enter({ token: "new" });
+  expect(reasonAfterReload()).toBe("");
+});
+
 test("a refused change doesn't explain a later logout", async () => {
   rotation.resolve(Response.json({ code: 50035 }, { status: 400 }));
   await changePassword().catch(() => {});
@@ -197,16 +214,16 @@ test.each([
 });
 
 test("logging out devices skips those that have gone", async () => {
-  const ended: string[] = [];
+  const loggedOut: string[] = [];
   vi.stubGlobal("fetch", async (_: string, init: { body: string }) => {
     const hashes = (JSON.parse(init.body) as { session_id_hashes: string[] }).session_id_hashes;
     const errors = { session_id_hashes: { [hashes.indexOf("gone")]: { _errors: [{ code: "INVALID_SESSION", message: "No" }] } } };
     if (hashes.includes("gone")) return Response.json({ code: 50035, errors }, { status: 400 });
-    ended.push(...hashes);
+    loggedOut.push(...hashes);
     return new Response(null, { status: 204 });
   });
   const done = endSessions(["a", "gone", "b"], "password");
   await wait();
   await done;
-  expect(ended).toEqual(["a", "b"]);
+  expect(loggedOut).toEqual(["a", "b"]);
 });
