@@ -56,7 +56,8 @@ async def save_session(
 ) -> None:
     """Store a user's new session, record the login, and announce it on their other devices.
 
-    The device that is the login's `approver` knows of it already.
+    The login's `approver` shows no warning. It still gets the push, because a copy of its token
+    may have approved.
     """
     is_signup = method == "signup"
     event_id = runtime.make_id()
@@ -74,7 +75,7 @@ async def save_session(
     )
     await runtime.save([token], store_only=[login, *store_only])
     if not is_signup:
-        runtime.notify_user(SecurityEventCreate(login, (approver or token).hash))
+        runtime.notify_user(SecurityEventCreate(login, token.hash))
 
 
 def session_id_hash(token_hash: bytes) -> str:

@@ -315,4 +315,5 @@ async def test_only_the_approving_device_knows_a_login_as_approved(app):
     assert "approved" not in await newest(tablet)
     events = [event for commit in app.commits for event in commit.events]
     (alert,) = [event for event in events if type(event) is SecurityEventCreate]
-    assert alert.login == (await app.entry.tokens.authenticate(laptop)).token  # It gets no push.
+    # A thief may have a copy of the laptop's token, so only the new device is spared the push.
+    assert alert.login != (await app.entry.tokens.authenticate(laptop)).token
