@@ -6,7 +6,9 @@ import { changeSticker, createSticker } from "../src/actions/messages/stickers.t
 import { editRule } from "../src/actions/moderation/automod.ts";
 import { retentionOf } from "../src/actions/moderation/retention/rules.ts";
 import { changeSound } from "../src/actions/voice/soundboard.ts";
+import type { RoleMenuObject } from "../src/core/api/schema.ts";
 import type { RuleForm } from "../src/core/moderation/automod.ts";
+import { RoleMenuDialog, toExisting } from "../src/parts/community/roles/RoleMenuDialog.tsx";
 import { InvitePeople } from "../src/parts/guilds/InvitePeople.tsx";
 import { Measures } from "../src/parts/moderation/reports/Measures.tsx";
 import { RetentionEditor } from "../src/parts/moderation/retention/RetentionEditor.tsx";
@@ -68,6 +70,16 @@ test("an editor for newcomers keeps what somebody else has saved meanwhile", asy
   settings = { ...settings, rules: "No spam" };
   fireEvent.click(await button(/^Save/));
   await expect.poll(() => settings).toEqual({ title: "Welcome", rules: "No spam" });
+});
+
+test("a role menu doesn't bring back a role that somebody else has removed meanwhile", async () => {
+  const options = ["1", "2"].map((role_id) => ({ role_id, emoji: null, label: "" }));
+  const menu = { channel_id: TEXT, message_id: M1, style: "buttons", single_select: false, options } as RoleMenuObject;
+  render(() => <RoleMenuDialog guildId={GUILD} existing={toExisting(menu)} onClose={() => {}} />);
+  stored = [{ ...menu, options: options.slice(1) }];
+  fireEvent.click(screen.getByRole("switch", { hidden: true }));
+  fireEvent.click(await button(/^Save/));
+  await expect.poll(() => writes).toMatchObject([{ single_select: true, options: [{ role_id: "2" }] }]);
 });
 
 test("a retention rule keeps the ages that weren't edited", async () => {

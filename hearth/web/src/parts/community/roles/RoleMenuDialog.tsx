@@ -2,6 +2,7 @@
 import { createMemo, createSignal, createUniqueId, For, Index, type JSX, Show } from "solid-js";
 import { createStore } from "solid-js/store";
 import { listRoleMenus, postMenuMessage, saveRoleMenu } from "../../../actions/community/roleMenus.ts";
+import { withEdits } from "../../../core/api/edits.ts";
 import { Refusal } from "../../../core/api/refusal.ts";
 import { addFieldWords } from "../../../core/api/refusals.ts";
 import type { RoleMenuObject } from "../../../core/api/schema.ts";
@@ -71,6 +72,12 @@ export function RoleMenuOfMessage(props: { guildId: Id; message: Message; onClos
   );
 }
 
+/** Return a saved menu with a form's changes. The server replaces the whole menu, which others may have edited meanwhile. */
+async function applyEdits(guildId: Id, messageId: Id, initial: MenuDraft, edited: MenuDraft): Promise<MenuDraft> {
+  const current = (await listRoleMenus(guildId)).find((one) => one.message_id === messageId);
+  return current ? withEdits(toExisting(current).draft, initial, edited) : edited;
+}
+
 function postableChannels(guildId: Id): Channel[] {
   const all = channelTree(guildId).flatMap((branch) => branch.channels);
   return all.filter((one) => isWritten(one) && !isVoice(one) && may(one, "SEND_MESSAGES") && may(one, "READ_MESSAGE_HISTORY"));
@@ -86,6 +93,7 @@ export function RoleMenuDialog(props: {
   const { guildId, existing, onSaved, onClose } = props;
   const places = postableChannels(guildId);
   const [draft, setDraft] = createStore<MenuDraft>(existing?.draft ?? { style: "buttons", single_select: false, options: [] });
+  const initial = JSON.parse(JSON.stringify(draft)) as MenuDraft;
   const open = places.filter((one) => !isRestricted(one));
   const suggested = open.find((one) => one.name?.includes("role")) ?? open[0] ?? places[0];
   const [channelId, setChannelId] = createSignal(existing?.channelId ?? suggested?.id ?? "");
@@ -129,7 +137,7 @@ export function RoleMenuDialog(props: {
     const id = messageId() ?? (await postMenuMessage(channelId(), content().trim(), consent, formId));
     setMessageId(id);
     try {
-      await saveRoleMenu(channelId(), id, draft);
+      await saveRoleMenu(channelId(), id, existing?.isSaved ? await applyEdits(guildId, id, initial, draft) : draft);
     } catch (error) {
       if (error instanceof Refusal) setErrors(error.fields);
       throw error;
