@@ -5,6 +5,7 @@ import { createSignal } from "solid-js";
 import { afterEach, beforeAll, expect, test, vi } from "vitest";
 import { request } from "../src/api/client.ts";
 import { Refusal } from "../src/core/api/refusal.ts";
+import { AudioButton } from "../src/parts/voice/AudioButton.tsx";
 import { Button } from "../src/ui/Button.tsx";
 import { guardRepeats } from "../src/ui/clicks/repeats.ts";
 import { guardShifts } from "../src/ui/clicks/shifts.ts";
@@ -87,6 +88,33 @@ test("a double click flips a switch once, and steps twice", () => {
   expect(step).toHaveBeenCalledTimes(2);
 });
 
+test("the microphone button takes each click that began on it, but no held Enter", () => {
+  const onClick = vi.fn();
+  render(() => (
+    <>
+      <Button>Join</Button>
+      <AudioButton control={{ icon: "mic", label: "Mute", state: undefined, onClick }} />
+    </>
+  ));
+  click(button("Join"));
+  click(button("Mute"), { afterMs: 100, detail: 2 });
+  expect(onClick).not.toHaveBeenCalled();
+  click(button("Mute"), { afterMs: 2000 });
+  click(button("Mute"), { afterMs: 100, detail: 2 });
+  expect(onClick).toHaveBeenCalledTimes(2);
+  fireEvent.keyDown(button("Mute"), { key: "Enter" });
+  expect(fireEvent.keyDown(button("Mute"), { key: "Enter", repeat: true })).toBe(false);
+});
+
+test("a screen reader's click counts after an earlier double tap", () => {
+  const { clicked } = renderList();
+  click(button("A"), { pointerType: "touch" });
+  click(button("B"), { pointerType: "touch", afterMs: 100 });
+  nowMs += 5000;
+  point("click", button("C"), { detail: 1 });
+  expect(clicked).toEqual(["A", "C"]);
+});
+
 test("a double click still selects a word", () => {
   render(() => (
     <>
@@ -129,6 +157,17 @@ test.each([
   expect(clicked).toEqual(expected);
 });
 
+test("a move to the next row counts, although the list has shifted earlier", () => {
+  const { clicked } = renderList();
+  const row = button("A").closest("li") as Element;
+  point("pointermove", button("A"), { clientY: 10 });
+  vi.spyOn(row, "getBoundingClientRect").mockReturnValue(new DOMRect(0, -5));
+  point("pointermove", button("A"), { clientY: 20 });
+  point("pointerover", button("B"), { clientY: 30 });
+  click(button("B"), { clientY: 30, afterMs: 100 });
+  expect(clicked).toEqual(["B"]);
+});
+
 test("a button ignores a click right after its command changed under the mouse", () => {
   const [label, setLabel] = createSignal("Start");
   const run = vi.fn();
@@ -168,6 +207,20 @@ test("a button waits for the work of its click, unless its label changes", async
   expect(button("Stop").getAttribute("aria-busy")).toBe("true");
   resolve();
   await vi.waitFor(() => expect(button("Stop").getAttribute("aria-busy")).toBeNull());
+});
+
+test("a toggle that shows as on can be turned off while its work is pending", () => {
+  const work = vi.fn(() => new Promise(() => {}));
+  const [isOn, setOn] = createSignal(false);
+  render(() => (
+    <Button aria-pressed={isOn()} onClick={() => void attempt(work)}>
+      Camera
+    </Button>
+  ));
+  button("Camera").click();
+  setOn(true);
+  button("Camera").click();
+  expect(work).toHaveBeenCalledTimes(2);
 });
 
 test("a form is submitted again only with new input", () => {

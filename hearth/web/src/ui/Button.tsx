@@ -1,5 +1,5 @@
 // Buttons: one with words, one with an icon and a name.
-import { children, createEffect, type JSX, on, Show, splitProps } from "solid-js";
+import { children, createEffect, createMemo, type JSX, on, Show, splitProps } from "solid-js";
 import styles from "./Button.module.css";
 import { createPending } from "./clicks/pending.ts";
 import { noteRelabel } from "./clicks/shifts.ts";
@@ -17,7 +17,8 @@ export function Button(
 ): JSX.Element {
   const [own, rest] = splitProps(props, ["kind", "icon", "wide", "busy", "children", "class", "disabled"]);
   const label = children(() => own.children);
-  const [isPending, noteClick] = createPending(label);
+  const pressed = createMemo(() => rest["aria-pressed"]);
+  const [isPending, noteClick] = createPending(() => [label(), pressed()]);
   let words!: HTMLSpanElement;
   createEffect(on(label, () => noteRelabel(words.parentElement as Element), { defer: true }));
   const isBusy = () => own.busy || isPending();

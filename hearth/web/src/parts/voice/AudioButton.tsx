@@ -14,6 +14,7 @@ export function AudioButton(props: Props): JSX.Element {
       class={styles.button}
       icon={own.control.icon}
       label={own.control.label}
+      data-repeats="toggle"
       data-state={own.control.state}
       onClick={() => own.control.onClick()}
     />

@@ -27,6 +27,8 @@ interface SplitButtonProps {
   label: string;
   state?: "live" | "off";
   opensMenu?: boolean;
+  /** Whether each click of a double click counts. */
+  repeats?: boolean;
   onClick: (button: Element) => void;
 }
 
@@ -39,6 +41,7 @@ function SplitButton(props: SplitButtonProps): JSX.Element {
         icon={props.icon}
         label={props.label}
         tip="above"
+        data-repeats={props.repeats ? "toggle" : undefined}
         aria-haspopup={props.opensMenu ? "menu" : undefined}
         onClick={(event) => props.onClick(event.currentTarget)}
       />
@@ -63,7 +66,7 @@ function SpeakerControls(props: { channel: Channel }): JSX.Element {
   const shareMenu = createCallMenu("share");
   return (
     <>
-      <SplitButton menu="inputs" {...microphoneControl()} />
+      <SplitButton menu="inputs" repeats {...microphoneControl()} />
       <Show when={mayStream()}>
         <SplitButton
           menu="cameras"
@@ -97,7 +100,7 @@ export function Controls(props: { channel: Channel; fullScreen: boolean; onFullS
         <Show when={isStage(props.channel)} fallback={<SpeakerControls channel={props.channel} />}>
           <StageControls channel={props.channel} speaks={<SpeakerControls channel={props.channel} />} />
         </Show>
-        <SplitButton menu="outputs" {...headphonesControl()} />
+        <SplitButton menu="outputs" repeats {...headphonesControl()} />
         <IconButton icon="hangUp" label={voice.disconnect} tip="above" class={styles.leave} onClick={leave} />
       </div>
       <Show when={own.phase === "connected"}>

@@ -11,18 +11,25 @@ export function holdButton<T>(work: Promise<T>): Promise<T> {
   return work;
 }
 
-/** Return whether a button's work is pending, and a function for its clicks. A new label, such as Stop, ends the wait. */
-export function createPending(label: Accessor<unknown>): [Accessor<boolean>, (click: MouseEvent) => void] {
+const commandOf = (button: Element): string => `${button.getAttribute("aria-pressed")} ${button.textContent}`;
+
+/**
+ * Return whether a button's work is pending, and a function for its clicks.
+ *
+ * The wait ends when `command` changes, such as from Start to Stop or from off to on.
+ */
+export function createPending(command: Accessor<unknown>): [Accessor<boolean>, (click: MouseEvent) => void] {
   const [pending, setPending] = createSignal<Promise<unknown>>();
-  createComputed(on(label, () => void setPending(undefined), { defer: true }));
+  createComputed(on(command, () => void setPending(undefined), { defer: true }));
 
   function noteClick(click: MouseEvent): void {
     const button = click.currentTarget as HTMLButtonElement;
     if (repeaterOf(button)) return;
-    const { form, textContent: clickedLabel } = button;
+    const { form } = button;
+    const clicked = commandOf(button);
 
     function wait(work: Promise<unknown>): void {
-      if (button.textContent !== clickedLabel) return;
+      if (commandOf(button) !== clicked) return;
       const end = () => void setPending((latest) => (latest === work ? undefined : latest));
       void setPending(work);
       work.then(end, end);

@@ -1,5 +1,5 @@
 // Makes a double click, a double tap and a held Enter act once, whatever the first one has put in their way.
-import { isControl, repeaterOf, swallow } from "./controls.ts";
+import { isControl, repeaterOf, repeatsKeys, swallow } from "./controls.ts";
 
 /** The time and distance from the first press of a double click or tap to the second. */
 const DOUBLE_CLICK = { ms: 500, px: 6 };
@@ -46,9 +46,10 @@ function isRepeat(event: MouseEvent): boolean {
   if (!first || !current || event.detail === 0) return false;
   if (!first.isOnControl && !isControl(event.target)) return false;
   if (first.repeater && first.repeater === current.repeater) return false;
+  // A screen reader may click without a press, long after the last one.
+  if (event.timeStamp - first.event.timeStamp >= MAX_BURST_MS) return false;
   // The count follows the system's double-click speed, but Safari doesn't count taps.
-  if (current.event.pointerType !== "mouse") return isSecondPress(current.event);
-  return event.detail > 1 && current.event.timeStamp - first.event.timeStamp < MAX_BURST_MS;
+  return current.event.pointerType === "mouse" ? event.detail > 1 : isSecondPress(current.event);
 }
 
 function dropRepeat(event: MouseEvent): void {
@@ -63,8 +64,7 @@ function dropHeldEnter(event: KeyboardEvent): void {
     entered = event.target;
     return;
   }
-  const mayRepeat = event.target instanceof HTMLTextAreaElement || repeaterOf(event.target) !== null;
-  if (!mayRepeat || event.target !== entered) swallow(event);
+  if (!repeatsKeys(event.target) || event.target !== entered) swallow(event);
 }
 
 /** Install the guard. Call this before the first render, so that it runs ahead of all handlers. */

@@ -1,6 +1,6 @@
 // Keeps a click from a row or a command that has just taken the place of the one that the user aimed at.
 import { type Accessor, createEffect, on, onCleanup } from "solid-js";
-import { closest, isControl, swallow } from "./controls.ts";
+import { closest, isControl, repeaterOf, swallow } from "./controls.ts";
 
 /** The time that a person needs to notice a change and hold back a click. */
 const REACTION_MS = 400;
@@ -43,12 +43,13 @@ function follow(event: PointerEvent): void {
   position = { x: event.clientX, y: event.clientY };
   if (!hasMoved) return;
   aimedButton = closest(event.target, "button");
-  if (row) aim ??= { row, top: row.getBoundingClientRect().top };
+  // A move aims anew, so an earlier shift no longer counts.
+  if (row) aim = { row, top: row.getBoundingClientRect().top };
 }
 
 /** Note that a button's label has changed, such as from Start to End because somebody else was first. */
 export function noteRelabel(button: Element): void {
-  if (button === aimedButton) shift = { atMs: performance.now(), ...position };
+  if (button === aimedButton && !repeaterOf(button)) shift = { atMs: performance.now(), ...position };
 }
 
 /** Forget the aim, because the user expects what their own input moves. */

@@ -176,7 +176,7 @@ export default function Search(props: { channel?: Channel }): JSX.Element {
           </Switch>
           <Show when={pages() > 1}>
             <nav class={styles.pages} aria-label={words.pages}>
-              <Button disabled={search.page === 0} onClick={() => turn(search.page - 1)}>
+              <Button data-repeats disabled={search.page === 0} onClick={() => turn(search.page - 1)}>
                 {words.back}
               </Button>
               <span class="soft small">

@@ -116,10 +116,10 @@ function Controls(props: { token: string; onRevoked: () => void }): JSX.Element 
         {muted() ? text.muted : text.talk}
       </button>
       <div class={styles.toggles}>
-        <Button icon={muted() ? "micOff" : "mic"} kind={muted() ? "bad" : "plain"} disabled={state() === "noCall"} onClick={() => send(muted() ? "unmute" : "mute")}>
+        <Button data-repeats="toggle" icon={muted() ? "micOff" : "mic"} kind={muted() ? "bad" : "plain"} disabled={state() === "noCall"} onClick={() => send(muted() ? "unmute" : "mute")}>
           {muted() ? text.unmute : text.mute}
         </Button>
-        <Button icon={deafened() ? "earsOff" : "ears"} kind={deafened() ? "bad" : "plain"} disabled={state() === "noCall"} onClick={() => send(deafened() ? "undeafen" : "deafen")}>
+        <Button data-repeats="toggle" icon={deafened() ? "earsOff" : "ears"} kind={deafened() ? "bad" : "plain"} disabled={state() === "noCall"} onClick={() => send(deafened() ? "undeafen" : "deafen")}>
           {deafened() ? text.undeafen : text.deafen}
         </Button>
       </div>
