@@ -2,9 +2,11 @@
 // A form that has been open for a while saves only what was touched, and offers nothing that is unknown or done.
 import { cleanup, fireEvent, render, screen } from "@solidjs/testing-library";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { unschedule } from "../src/actions/messages/scheduled.ts";
 import { changeSticker, createSticker } from "../src/actions/messages/stickers.ts";
 import { editRule } from "../src/actions/moderation/automod.ts";
 import { retentionOf } from "../src/actions/moderation/retention/rules.ts";
+import { eraseAction } from "../src/actions/moderation/undo.ts";
 import { changeSound } from "../src/actions/voice/soundboard.ts";
 import type { RoleMenuObject } from "../src/core/api/schema.ts";
 import type { RuleForm } from "../src/core/moderation/automod.ts";
@@ -80,6 +82,12 @@ test("a role menu doesn't bring back a role that somebody else has removed meanw
   fireEvent.click(screen.getByRole("switch", { hidden: true }));
   fireEvent.click(await button(/^Save/));
   await expect.poll(() => writes).toMatchObject([{ single_select: true, options: [{ role_id: "2" }] }]);
+});
+
+test("a message that was just sent doesn't count as canceled, nor a restored deletion as erased", async () => {
+  vi.stubGlobal("fetch", () => Promise.resolve(Response.json({ code: 10008 }, { status: 404 })));
+  await expect(unschedule({ id: M1 } as Parameters<typeof unschedule>[0])).rejects.toMatchObject({ status: 404 });
+  await expect(eraseAction(GUILD, M1)).rejects.toMatchObject({ status: 404 });
 });
 
 test("a retention rule keeps the ages that weren't edited", async () => {

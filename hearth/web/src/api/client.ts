@@ -92,6 +92,8 @@ export interface Options {
   isResubmitted?: boolean;
   /** The ID of a PUT, PATCH or DELETE, if the caller stores it so that a later page can abandon the change. */
   changeId?: string;
+  /** Whether a DELETE fails if its object is already gone, because that may mean the opposite, such as sent or restored. */
+  mustExist?: boolean;
   /** Whether the response may bring a new token. Other requests wait for that after a 401, so this one must not. */
   rotatesToken?: boolean;
   /** Called before each attempt, which it can prevent by aborting `signal`. */
@@ -182,7 +184,7 @@ export async function request<T = unknown>(method: string, path: string, options
       return data as T;
     }
     // It's gone either way: somebody else was first, or the response to an earlier attempt was lost.
-    if (method === "DELETE" && reply.status === 404) return null as T;
+    if (method === "DELETE" && reply.status === 404 && (attempts > 1 || !options.mustExist)) return null as T;
     const refusal = refusalOf(reply.status, data);
     if (reply.status === 429 && waits < MOST_WAITS) {
       const wait = (data as { retry_after?: number }).retry_after ?? 1;

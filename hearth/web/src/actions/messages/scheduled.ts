@@ -103,6 +103,6 @@ export async function reschedule(one: ScheduledMessage, change: { content?: stri
 }
 
 export async function unschedule(one: ScheduledMessage): Promise<void> {
-  await request("DELETE", `${PATH}/${one.id}`);
+  await request("DELETE", `${PATH}/${one.id}`, { mustExist: true });
   apply("SCHEDULED_MESSAGE_DELETE", { id: one.id });
 }

@@ -58,7 +58,7 @@ export async function undoActions(guildId: Id, ids: Id[], overwrite = false): Pr
 
 /** Erase what an action has deleted, before its time. */
 export async function eraseAction(guildId: Id, id: Id): Promise<void> {
-  await request("DELETE", `/guilds/${guildId}/actions/${id}`);
+  await request("DELETE", `/guilds/${guildId}/actions/${id}`, { mustExist: true });
 }
 
 /** Delete what a person wrote in the last hour, in all channels that the caller moderates. Return the number. */
