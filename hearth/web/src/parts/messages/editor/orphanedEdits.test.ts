@@ -1,12 +1,12 @@
 // @vitest-environment happy-dom
 import { createRoot } from "solid-js";
 import { beforeEach, expect, test, vi } from "vitest";
-import { ann, loadHistory, logIn, M1, M2, message, receive, TEXT } from "../../../../tests/support/session.ts";
+import { ann, bob, loadHistory, logIn, M1, M2, message, receive, TEXT } from "../../../../tests/support/session.ts";
 import { setUnsavedEdit, unsavedEdits } from "../../../store/messages/edits.ts";
 import { draft, draftOf, leave, unsentIn } from "../../../store/messages/outbox.ts";
 import { editing, setEditing } from "../../../store/messages/targets.ts";
 import { keep, readAll } from "../../../store/shell/kept.ts";
-import { connectionIs } from "../../../store/users/session.ts";
+import { connectionIs, ended } from "../../../store/users/session.ts";
 import { say } from "../../../ui/toast.tsx";
 import { rescueOrphanedEdits } from "./orphanedEdits.ts";
 
@@ -50,4 +50,13 @@ test("an edit returns if its message was deleted while the page was closed", asy
   setUnsavedEdit(M1, { channelId: TEXT, text: "better" });
   loadHistory(message(M2));
   await vi.waitFor(() => expect(draftOf(TEXT)).toBe("better"));
+});
+
+test("an edit stays with its account", () => {
+  keep(`edit.${bob.id}.${M2}`, { channelId: TEXT, text: "somebody else's" });
+  logIn();
+  setUnsavedEdit(M1, { channelId: TEXT, text: "better" });
+  expect(unsentIn(TEXT)).toBe("better");
+  ended("");
+  expect(unsentIn(TEXT)).toBe("");
 });
