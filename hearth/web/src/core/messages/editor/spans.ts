@@ -23,7 +23,7 @@ function innerCode(text: string, { from, to }: Region): Range {
   const block = /^(```(?:[\w+#.-]*\n)?)[^]*?(\n?```)$/.exec(code);
   // A space parts the marks from a backtick in the code.
   const opening = block?.[1] ?? /^`+(?: (?=`))?/.exec(code)?.[0] ?? "";
-  const closing = block?.[2] ?? /(?:(?<=`) )?`+$/.exec(code)?.[0] ?? "";
+  const closing = block?.[2] ?? /(?:(?<=`) )?(?<!`)`+$/.exec(code)?.[0] ?? "";
   return { from: from + opening.length, to: to - closing.length };
 }
 
