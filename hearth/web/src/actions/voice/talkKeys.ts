@@ -43,7 +43,7 @@ export function listenToTalkKeys(listener: TalkKeyListener): void {
     if (!listener.codes().includes(event.code)) return;
     const field = fieldOf(event);
     if (!field) return listener.hold(event.code, true);
-    if (event.ctrlKey || event.metaKey || event.isComposing) return;
+    if (event.ctrlKey || event.metaKey) return;
     if (field.value === "" && INSERTABLE.has(field.type)) {
       event.preventDefault();
       if (!event.repeat) undecided = { field, key: event.key, code: event.code, at: event.timeStamp };
