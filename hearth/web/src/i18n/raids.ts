@@ -36,7 +36,7 @@ export const raids = texts("raids", {
   follow: "Unusual spike in joins",
   joins: { one: "{count} join per minute", other: "{count} joins per minute" },
   launch: "Raid mode starts at {limit} joins in a minute, which leaves room for a launch. Once 50 members have stayed for a week, the threshold follows your normal join rate.",
-  learned: "Raid mode starts at {limit} joins in a minute, {tenMinutes} in ten minutes or {hour} in an hour, and sooner if newcomers post heavily.",
+  learned: "Raid mode starts at {limit} joins in a minute, {tenMinutes} in ten minutes or {hour} in an hour, and sooner if new members post heavily.",
   peak: "Peak joins per minute on a busy day: {normal}.",
   channel: "Alerts channel",
   channelHint: "The alert mentions the owner and the roles that can kick members.",
