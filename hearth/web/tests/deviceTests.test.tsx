@@ -25,7 +25,7 @@ test.each([
   });
   const close = render(() => <Preview onSeen={() => {}} />, document.body);
   for (let i = 0; i < clicks; i += 1) document.querySelector("button")?.click();
-  expect(openCameras).toBe(clicks);
+  expect(openCameras).toBe(1);
   if (waits) await settle();
   close();
   await settle();

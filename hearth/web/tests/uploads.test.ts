@@ -205,15 +205,12 @@ test("Original replaces the attached photo, and applies to the next one", async 
   expect([...offsets.values()]).toEqual([1000, 2000]);
 });
 
-test.each([
-  [1000, true],
-  [500_000, undefined],
-])("whether a text that was written offline waits for a file of %i bytes", async (size, waits) => {
+test.each([1000, 500_000])("a text that was written offline waits for a file of %i bytes", async (size) => {
   await start(["stall"], size);
   connectionIs("waiting");
   send("1", {}, true);
   send("1", { content: "Running late" });
-  expect(outbox[1]?.inOrder).toBe(waits);
+  expect(outbox[1]?.inOrder).toBe(true);
 });
 
 test.each([
