@@ -28,7 +28,7 @@ OPERATIONS_LEFT_OUT = {
     "The client has the item from a list or message.": """
         get_application get_application_emoji get_application_command get_sticker get_sticker_pack
         get_guild_application_command get_guild_application_command_permissions get_guild_ban
-        get_guild_scheduled_event count_guild_scheduled_event_users get_auto_moderation_rule
+        get_guild_scheduled_event count_guild_scheduled_event_users
         get_thread_member get_guild_soundboard_sound""",
     "The client uses it through a URL that the scanner can't resolve.": """
         download_harvest download_guild_export get_guild_widget_png""",

@@ -32,7 +32,6 @@ UNTRIED = {
     r"imports.bridge.* MAX_THREAD_LOOKUPS": "It bounds queries, and rejects nothing.",
     r"imports.bridge.service .* MAX_ONE_WAY_CHANNELS": "It paces work, and rejects nothing.",
     r"imports.bridge.follower add_tags MAX_TAGS": "It truncates a copy, which no request runs.",
-    r".* _build_options MAX_LABEL_LENGTH": "It shortens a role's name for its button.",
     r"messages.role_menus .*": "Saving the menu has checked that its reactions fit.",
     r"imports.feeds .*": "It truncates an import, which no single request runs.",
     r"webhooks.feeds.reader \w+ MAX_FEED_BYTES": "It cuts a download, and rejects nothing.",
