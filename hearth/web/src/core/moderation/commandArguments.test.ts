@@ -33,6 +33,7 @@ test.each([
   ["1 hour and 30 minutes", 5400],
   ["1 hr, 30 mins.", 5400],
   ["an hour and a half", 5400],
+  ["2 and a half hours", 9000],
   ["half an hour", 1800],
   ["for two days", 172_800],
   ["2 wks:", 1_209_600],
@@ -45,6 +46,10 @@ test.each(["2 huors", "5 minuts spam", "10x", "1:30", "1/2 hour", "1.5", "-5m", 
   "a timeout of %s is unclear",
   (typed) => expect(parseArguments("timeout", `bob ${typed}`, false).hasUnclearDuration).toBe(true),
 );
+
+test.each(["1 1/2 hours", "2 or 3 days", "2 - 3 days"])("%s doesn't start with minutes", (typed) => {
+  expect(parseArguments("timeout", `bob ${typed}`, false).hasUnclearDuration).toBe(true);
+});
 
 test.each(["2nd offense", "a second offense", "for spamming", "a troll"])("%s is a reason", (reason) => {
   expect(parseArguments("timeout", `2pac ${reason}`, false)).toEqual({ name: "2pac", reason });

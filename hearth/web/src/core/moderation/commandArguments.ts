@@ -18,7 +18,8 @@ export interface CommandArguments {
 
 const USER = /^(?:<@!?(\d{1,20})>|(\d{15,20}))(?:\s+|$|(?<=>))/;
 const COUNT = /^(\d{1,14})(?:\s+|$)/;
-const MINUTES = /^(\d{1,7})(?:\s+|$)/;
+/** A number alone, which doesn't go on as in "1 1/2 hours" or "2 or 3 days". */
+const MINUTES = /^(\d{1,7})(?!\s+(?:\d+\/\d|½|(?:or|to|-)\s*\d))(?:\s+|$)/i;
 /** A number, but no ordinal as in "2nd offense". */
 const NUMERIC = /^(?:for\s+)?[-+.]?\d(?!\d*(?:st|nd|rd|th)\b)/i;
 const WORD = /^@?(\S+)\s*/;

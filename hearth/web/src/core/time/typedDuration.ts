@@ -29,6 +29,8 @@ const AMOUNT = new RegExp(
 );
 const UNIT = /^(\p{L}+)\.?/u;
 const AND_A_HALF = /^ and a half\b/i;
+/** The half in "2 and a half hours". */
+const LEADING_HALF = /^and a half /i;
 /** The minutes in "1h30". */
 const TRAILING_MINUTES = /^[0-5]\d(?=\s|$)/;
 const SEPARATOR = /^,? ?(?:and )?/i;
@@ -62,13 +64,15 @@ function valueOfWords(words: string): number {
 function readPart(text: string): TypedDuration | undefined {
   const [amount, digits, words = ""] = AMOUNT.exec(text) ?? [];
   if (!amount) return undefined;
-  const [unit = "", name = ""] = UNIT.exec(text.slice(amount.length)) ?? [];
+  const [leadingHalf = ""] = LEADING_HALF.exec(text.slice(amount.length)) ?? [];
+  const afterAmount = text.slice(amount.length + leadingHalf.length);
+  const [unit = "", name = ""] = UNIT.exec(afterAmount) ?? [];
   const size = unitSeconds().get(name.toLowerCase());
   if (!size) return undefined;
   const count = digits ? Number(digits.replace(",", ".")) : valueOfWords(words.toLowerCase());
-  const rest = text.slice(amount.length + unit.length);
-  const [half] = AND_A_HALF.exec(rest) ?? [];
-  if (half) return { seconds: (count + 0.5) * size, rest: rest.slice(half.length) };
+  const rest = afterAmount.slice(unit.length);
+  const [half = ""] = AND_A_HALF.exec(rest) ?? [];
+  if (half || leadingHalf) return { seconds: (count + 0.5) * size, rest: rest.slice(half.length) };
   const [minutes = ""] = (size === 3600 && TRAILING_MINUTES.exec(rest)) || [];
   const hasOwnUnit = readPart(rest) !== undefined;
   if (minutes && !hasOwnUnit) return { seconds: count * size + Number(minutes) * 60, rest: rest.slice(minutes.length) };
