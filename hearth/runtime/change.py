@@ -19,6 +19,8 @@ class GuildCall(Struct, frozen=True, kw_only=True):
 
     before: Snapshot
     caller: Principal
+    shown_reason: str | None
+    """The reason that the affected users may read."""
     audit_entries: Sequence[AuditEntry]
     is_recorded: bool
     """Whether the change already has its rows for undo."""

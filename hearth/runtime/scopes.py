@@ -36,6 +36,7 @@ from hearth.core.guilds.models import Guild, Snapshot
 from hearth.core.guilds.roles import Role
 from hearth.core.messages.files.attachments import Upload
 from hearth.core.moderation.automod.rules import Violation
+from hearth.core.moderation.notices import SHOW_REASON_PARAM
 from hearth.core.moderation.undo.models import ModeratorAction
 from hearth.core.operations import Principal
 from hearth.core.patch import FieldChange
@@ -440,6 +441,7 @@ class GuildScope(Scope):
         call = GuildCall(
             before=self.aggregate.snapshot or self.snapshot,
             caller=self.caller,
+            shown_reason=self.shown_reason,
             audit_entries=[self.audit_entry(draft) for draft in audit],
             is_recorded=recorded,
             group_actions=self.group_actions,
@@ -473,6 +475,11 @@ class GuildScope(Scope):
         entry = self.audit_entry(audit)
         await self.runtime.write([entry])
         self.runtime.publish(self.aggregate, events=[AuditLogEntryCreate(entry)])
+
+    @property
+    def shown_reason(self) -> str | None:
+        """The request's reason, if the caller lets the affected users read it."""
+        return self.reason if SHOW_REASON_PARAM in self.params else None
 
     def audit_entry(self, audit: AuditDraft) -> AuditEntry:
         """Return an unsaved audit entry by the caller."""

@@ -25,6 +25,7 @@ def _cheap_hashes() -> Iterator[None]:
 
 
 POSTGRES_FILES = {
+    "tests/actions/moderation/test_notices.py",
     "tests/actions/test_lived_in.py",
     "tests/actions/operator/test_query_plans.py",
     "tests/actions/notifications/test_handover.py",

@@ -36,7 +36,6 @@ from hearth.core.idempotency import Action
 from hearth.core.ids import created_ms, first_id
 from hearth.core.messages.models import Message
 from hearth.core.messages.sweeps import MessageSweep, swept_user_ids
-from hearth.core.moderation.notices import shows_reason
 from hearth.core.moderation.undo.models import ModeratorAction
 from hearth.core.operations import SYSTEM, operation
 from hearth.core.outbox import OutboxEntry
@@ -206,7 +205,7 @@ async def _commit_bans(
             user_id=i,
             reason=scope.reason,
             id=scope.runtime.make_id(),
-            reason_shown=shows_reason(scope.caller) or "show_reason" in scope.params,
+            reason_shown=scope.caller.kind == "user" or scope.shown_reason is not None,
         )
         for i in user_ids
     ]

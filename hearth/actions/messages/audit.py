@@ -13,7 +13,7 @@ from hearth.core.guilds.audit_log import AuditAction, AuditEntry
 from hearth.core.guilds.events import AuditLogEntryCreate
 from hearth.core.messages.models import Message
 from hearth.core.moderation.events import CasesUpdate
-from hearth.core.moderation.notices import ModerationNotice, actor_of, shows_reason
+from hearth.core.moderation.notices import ModerationNotice, actor_of
 from hearth.core.operations import operation
 from hearth.core.outbox import OutboxEntry
 from hearth.core.ports.errors import ConflictError
@@ -83,7 +83,7 @@ async def audit_deletion(
         scope.audit_entry(draft),
         channel_id,
         actor=actor_of(scope.caller),
-        shown_reason=scope.reason if shows_reason(scope.caller) else None,
+        shown_reason=scope.shown_reason,
     )
     step = Step("record_deletion", {"guild_id": scope.guild.id}, progress)
     async with follow_up(scope, step) as entries:

@@ -3,11 +3,13 @@
 from collections.abc import Iterable
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from hearth.core.messages.models import Message
 from hearth.core.moderation.events import CasesUpdate
 from hearth.core.moderation.notices import ModerationNotice, actor_of, author_to_notify
 from hearth.runtime.moderation.notices import filter_notices
+from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildScope
 
 
@@ -47,7 +49,10 @@ async def build_notices(
     actor: str | None = None,
     reason: str | None = None,
 ) -> tuple[list[ModerationNotice], list[CasesUpdate]]:
-    """Return the unsaved notices for some authors, and their events."""
+    """Return the unsaved notices for some authors, and their events.
+
+    Former members get none, or moderators could go on sending them text.
+    """
     guild = scope.snapshot.guild
     drafts = [
         ModerationNotice(
@@ -62,6 +67,15 @@ async def build_notices(
             sent_at_ms=tally.sent_at_ms,
         )
         for tally in sum_tallies(tallies)
+        if guild is None or tally.user_id in scope.snapshot.members
     ]
-    notices = await filter_notices(scope.runtime, drafts, scope.caller.user_id)
-    return notices, [*map(CasesUpdate, {notice.user_id for notice in notices})]
+    needed = await filter_notices(scope.runtime, drafts, scope.caller.user_id)
+    notices = [replace(each, seen=await _is_routine(scope.runtime, each)) for each in needed]
+    return notices, [*map(CasesUpdate, {notice.user_id for notice in notices if not notice.seen})]
+
+
+async def _is_routine(runtime: Runtime, notice: ModerationNotice) -> bool:
+    """Some bots delete every command or repost every message. That is news only once."""
+    if notice.guild_id is None or notice.actor != "bot" or notice.reason is not None:
+        return False
+    return await runtime.metadata.has_seen_bot_deletion(notice.guild_id, notice.user_id)

@@ -15,9 +15,11 @@ RETENTION_MS = 90 * 24 * 3_600_000
 _PAGE_SIZE = 200
 
 
-async def load_notices(runtime: Runtime, user_id: int) -> list[NoticeObject]:
+async def load_notices(
+    runtime: Runtime, user_id: int, limit: int = _PAGE_SIZE
+) -> list[NoticeObject]:
     """Return a user's latest notices, newest first, except those from deleted guilds."""
-    notices = summarize(await runtime.metadata.list_notices(user_id, _PAGE_SIZE))
+    notices = summarize(await runtime.metadata.list_notices(user_id, limit))
     guild_ids = {notice.guild_id for notice in notices if notice.guild_id}
     names = await runtime.metadata.get_guild_names([*guild_ids])
     return [

@@ -20,6 +20,7 @@ from hearth.actions.messages.render import decode_messages, try_fetch_message
 from hearth.actions.messages.scheduled import render_scheduled_message
 from hearth.actions.moderation.appeals import get_user_cases, my_appeal_object
 from hearth.actions.moderation.member_records import export_moderation_data
+from hearth.actions.moderation.notices import load_notices
 from hearth.actions.oauth.authorizations import list_user_authorizations
 from hearth.actions.users.auth.history import load_history
 from hearth.actions.users.auth.login_methods import load_login_methods
@@ -152,6 +153,7 @@ async def _collect_account_data(runtime: Runtime, user_id: int) -> dict[str, Any
         ],
         "cases": {
             **to_builtins(await get_user_cases(runtime, user_id)),
+            "notices": await load_notices(runtime, user_id, limit=MAX_ID),  # Not only a page.
             "appeals": [
                 my_appeal_object(row) for row in await metadata.list_appeals_by_user(user_id)
             ],

@@ -59,6 +59,7 @@ from hearth.core.messages.expressions.emojis import Emoji, EmojiObject
 from hearth.core.messages.expressions.stickers import Sticker, StickerObject
 from hearth.core.messages.log import EntryKind, EntryNotFoundError, LogEntry
 from hearth.core.messages.models import MessageObject
+from hearth.core.moderation.notices import SHOW_REASON_PARAM
 from hearth.core.operations import OPERATOR, SYSTEM, Handler, operation
 from hearth.core.serialization import Snowflake
 from hearth.core.users.auth.access import Trigger
@@ -462,7 +463,7 @@ async def add_ban(scope: OperatorScope, body: AdminBanForm) -> AffectedId:
     params = await _resolve_member(scope.runtime, body)
     await log_operator_action(scope, "add_ban", params["user_id"])
     if body.show_reason:
-        params["show_reason"] = 1
+        params[SHOW_REASON_PARAM] = 1
     form = BanPut(delete_message_seconds=body.delete_message_seconds)
     await _call_as_operator(scope, ban_user_from_guild, params, form, reason=body.reason)
     return AffectedId(str(params["user_id"]))

@@ -14,7 +14,7 @@ class Ban(Struct, frozen=True, gc=False, kw_only=True):
     """A guild ban.
 
     Bans that predate appeals have `id` 0. The banned user sees the reason only if `reason_shown` is
-    set. That applies to bans by human moderators and in the console, because those forms say so.
+    set. That applies to bans by human moderators, and to others whose caller asked for it.
     """
 
     guild_id: int

@@ -27,7 +27,7 @@ decisions.json      why you were or were not notified of the last messages
 read_states.json    how far you have read, by channel
 saved.json          the messages that you saved, and their reminders
 scheduled.json      the messages that wait to be sent at a later time
-cases.json          your reports, your bans and your appeals
+cases.json          your reports, bans, appeals and notices from moderators
 join_requests.json  your requests to join communities, with your answers
 claims.json         the imported authors whom you have claimed or asked for
 threads.json        the threads that you have joined

@@ -14,6 +14,10 @@ from hearth.core.messages.models import USER_MESSAGE_TYPES, Message
 from hearth.core.operations import Principal
 from hearth.core.serialization import Snowflake, timestamp
 
+SHOW_REASON_HEADER = "X-Hearth-Show-Reason"
+SHOW_REASON_PARAM = "show_reason"
+"""Set if the caller wrote the reason for the affected user. Otherwise it is for moderators."""
+
 MESSAGE_KINDS = ("messages_deleted", "messages_restored")
 """The kinds that count messages. One cleanup can write many of them."""
 
@@ -73,14 +77,6 @@ def actor_of(caller: Principal) -> Literal["moderator", "bot", "operator"]:
     return "moderator" if caller.user_id else "operator"
 
 
-def shows_reason(caller: Principal) -> bool:
-    """Return whether the affected user may read this caller's reason.
-
-    Only the client's dialogs say who reads it. Bots and operators write for the audit log.
-    """
-    return caller.kind == "user"
-
-
 def author_to_notify(message: Message) -> int | None:
     """Return who wrote a message. An AutoMod alert, for one, only bears a member's name."""
     if message.by_webhook or message.type not in USER_MESSAGE_TYPES:
@@ -90,15 +86,9 @@ def author_to_notify(message: Message) -> int | None:
 
 def summarize(notices: Sequence[ModerationNotice]) -> list[ModerationNotice]:
     """Return a user's notices, newest first, with each cleanup of messages as one."""
-    # Some bots delete every command or repost every message. That is news only once.
-    known_bot_guilds = {
-        notice.guild_id for notice in notices if _is_bot_deletion(notice) and notice.seen
-    }
     summary: list[ModerationNotice] = []
     positions: dict[object, int] = {}
-    for stored in sorted(notices, key=lambda notice: notice.id, reverse=True):
-        is_routine = _is_bot_deletion(stored) and stored.guild_id in known_bot_guilds
-        notice = replace(stored, seen=stored.seen or is_routine)
+    for notice in sorted(notices, key=lambda notice: notice.id, reverse=True):
         key = (notice.guild_id, notice.kind, notice.actor, notice.reason, notice.seen)
         position = positions.get(key)
         if position is not None and _can_merge(summary[position], notice):
@@ -107,10 +97,6 @@ def summarize(notices: Sequence[ModerationNotice]) -> list[ModerationNotice]:
             positions[key] = len(summary)
             summary.append(notice)
     return summary
-
-
-def _is_bot_deletion(notice: ModerationNotice) -> bool:
-    return notice.actor == "bot" and notice.kind == "messages_deleted"
 
 
 def _can_merge(newer: ModerationNotice, older: ModerationNotice) -> bool:

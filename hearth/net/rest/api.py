@@ -35,6 +35,7 @@ from hearth.core.idempotency import (
     NO_REPLAY_HEADER,
     NO_REPLAY_PARAM,
 )
+from hearth.core.moderation.notices import SHOW_REASON_HEADER, SHOW_REASON_PARAM
 from hearth.core.operations import (
     ANONYMOUS,
     OPERATIONS,
@@ -154,6 +155,8 @@ class RestApi:
                 params[NO_REPLAY_PARAM] = 1
         if caller.user_id and (change_ids := request.headers.get(CHANGE_HEADER)):
             params[CHANGE_PARAM] = _parse_change_ids(change_ids)
+        if request.headers.get(SHOW_REASON_HEADER) == "1":
+            params[SHOW_REASON_PARAM] = 1
         read = partial(self._read_request, request, route, caller, params)
         result = await dispatch_request(self._runtime, operation, caller, params, read=read)
         return await self._list_threads(caller, result) if route.lists_threads else result

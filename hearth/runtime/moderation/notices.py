@@ -16,7 +16,7 @@ from hearth.core.guilds.events import GuildMemberRemove
 from hearth.core.guilds.members import Member
 from hearth.core.ids import created_ms
 from hearth.core.moderation.events import CasesUpdate
-from hearth.core.moderation.notices import ModerationNotice, actor_of, shows_reason
+from hearth.core.moderation.notices import ModerationNotice, actor_of
 from hearth.core.moderation.reports.models import Appeal
 from hearth.core.users.models import User
 from hearth.runtime.change import Change, GuildCall
@@ -39,15 +39,10 @@ class _Drafts:
             id=self._runtime.make_id(), user_id=user_id, guild_id=guild_id, kind=kind, **fields
         )
 
-    def _reason(self, entry: AuditEntry) -> str | None:
-        # The reason for an undo is about the moderator whose work it reverts.
-        is_shown = shows_reason(self._call.caller) and not self._call.is_recorded
-        return entry.reason if is_shown else None
-
     def for_removals(self) -> Iterator[ModerationNotice]:
         """Yield notices for kicks, prunes and bans. Banning a stranger sends them nothing."""
         entries = self._call.audit_entries
-        kicks = {e.target_id: e for e in entries if e.action_type == AuditAction.MEMBER_KICK}
+        kicked = {e.target_id for e in entries if e.action_type == AuditAction.MEMBER_KICK}
         banned = {each.user_id for each in self._change.save if type(each) is Ban}
         for event in self._change.events:
             if type(event) is not GuildMemberRemove:
@@ -57,8 +52,8 @@ class _Drafts:
                 yield self.build(user_id, "ban")  # The ban itself has the reason.
             elif event.by_sso:
                 yield self.build(user_id, "sso_removal")
-            elif user_id in kicks:
-                yield self.build(user_id, "kick", reason=self._reason(kicks[user_id]))
+            elif user_id in kicked:
+                yield self.build(user_id, "kick", reason=self._call.shown_reason)
             elif event.kicked and any(e.action_type == AuditAction.MEMBER_PRUNE for e in entries):
                 yield self.build(user_id, "prune")
 
@@ -76,7 +71,7 @@ class _Drafts:
                 yield from self._for_member_update(member, entry)
 
     def _for_member_update(self, member: Member, entry: AuditEntry) -> Iterator[ModerationNotice]:
-        user_id, wall_ms, reason = member.user_id, self._runtime.wall_ms(), self._reason(entry)
+        user_id, wall_ms, reason = member.user_id, self._runtime.wall_ms(), self._call.shown_reason
         keys = {change["key"] for change in msgspec.json.decode(entry.changes or b"[]")}
         before = self._call.before.members.get(user_id)  # An undo may bring the member back.
         if "communication_disabled_until" in keys:
@@ -93,14 +88,15 @@ class _Drafts:
             yield self.build(user_id, "membership_restored")
 
     def for_threads(self) -> Iterator[ModerationNotice]:
-        """Yield notices for the owners of deleted threads."""
+        """Yield notices for the owners of deleted threads, unless they have left."""
+        members = self._call.before.members
         deletions = {
             entry.target_id
             for entry in self._call.audit_entries
             if entry.action_type == AuditAction.THREAD_DELETE
         }
         for thread in self._change.removed if deletions else ():
-            if type(thread) is Channel and thread.id in deletions and thread.owner_id:
+            if type(thread) is Channel and thread.id in deletions and thread.owner_id in members:
                 yield self.build(
                     thread.owner_id,
                     "thread_deleted",

@@ -1,10 +1,15 @@
 """Users learn what moderators did to them, but not who did it or what was written in private."""
 
+import json
+from pathlib import Path
 from typing import Any
+from zipfile import ZipFile
 
 import pytest
 
 from hearth.actions.moderation.notices import RETENTION_MS, delete_expired_notices
+from hearth.actions.operator.export_contents import write_export
+from hearth.core.moderation.notices import SHOW_REASON_PARAM, ModerationNotice
 from hearth.core.permissions import P
 from hearth.core.serialization import timestamp
 from tests.support.actions.accounts import operate
@@ -15,6 +20,7 @@ from tests.support.actions.reports import say
 from tests.support.actions.sanctions import sanction
 
 BOBS = {"guild_id": GUILD, "user_id": BOB}
+SHOWN: dict[str, Any] = {SHOW_REASON_PARAM: 1}
 
 
 async def notices(app: AppHarness, who: int = BOB) -> list[Any]:
@@ -25,10 +31,12 @@ async def fields(app: AppHarness, *names: str, who: int = BOB) -> list[tuple[Any
     return [tuple(notice[name] for name in names) for notice in await notices(app, who)]
 
 
-async def time_out(app: AppHarness, who: int, seconds: int, reason: str) -> str | None:
+async def time_out(
+    app: AppHarness, who: int, seconds: int, reason: str, **params: Any
+) -> str | None:
     until = timestamp(app.leader.wall_ms() + seconds * 1000) if seconds else None
     body = {"communication_disabled_until": until}
-    await app.call("update_guild_member", who, body, reason=reason, **BOBS)
+    await app.call("update_guild_member", who, body, reason=reason, **BOBS, **params)
     return until
 
 
@@ -44,9 +52,9 @@ async def add_moderator_bot(app: AppHarness) -> None:
 
 
 async def test_a_timeout_and_its_end_are_told_with_their_reasons(app: AppHarness) -> None:
-    until = await time_out(app, ANN, 600, "Insults")
+    until = await time_out(app, ANN, 600, "Insults", **SHOWN)
     assert "USER_CASES_UPDATE" in app.take_events()
-    await time_out(app, ANN, 0, "Apologized")
+    await time_out(app, ANN, 0, "Apologized", **SHOWN)
     assert await fields(app, "kind", "reason", "until", "guild_name") == [
         ("timeout_ended", "Apologized", None, "Den"),
         ("timeout", "Insults", until, "Den"),
@@ -74,6 +82,27 @@ async def test_the_reasons_of_bots_and_undos_stay_private(app: AppHarness) -> No
     ]
 
 
+async def test_a_users_reasons_stay_private_by_default(app: AppHarness) -> None:
+    await app.call("delete_message", ANN, reason="Reported by cat", **await say(app, BOB, "a"))
+    await time_out(app, ANN, 600, "Reported by cat")
+    await app.call("delete_guild_member", ANN, reason="Reported by cat", **BOBS)
+    assert await fields(app, "kind", "reason") == [
+        ("kick", None),
+        ("timeout", None),
+        ("messages_deleted", None),
+    ]
+
+
+async def test_somebody_who_has_left_gets_no_more_notices(app: AppHarness) -> None:
+    at = await say(app, BOB, "bye")
+    thread = await app.call("create_thread", BOB, {"name": "Rant", "type": 11}, channel_id=TEXT)
+    await app.call("leave_guild", BOB, guild_id=GUILD)
+    await app.call("delete_message", ANN, reason="You can't hide", **at, **SHOWN)
+    await undo_latest(app)
+    await app.call("delete_channel", ANN, channel_id=int(thread["id"]))
+    assert await notices(app) == []
+
+
 async def test_automod_tells_of_its_timeout_and_not_of_its_alert(app: AppHarness) -> None:
     rule = {
         "name": "Secret rule",
@@ -94,7 +123,7 @@ async def test_automod_tells_of_its_timeout_and_not_of_its_alert(app: AppHarness
 
 
 async def test_a_kick_and_its_undo_are_told(app: AppHarness) -> None:
-    await app.call("delete_guild_member", ANN, reason="Advertising", **BOBS)
+    await app.call("delete_guild_member", ANN, reason="Advertising", **BOBS, **SHOWN)
     await undo_latest(app)
     assert await fields(app, "kind", "reason") == [
         ("membership_restored", None),
@@ -158,7 +187,7 @@ async def test_a_deleted_message_is_identified_but_not_copied(app: AppHarness) -
     await app.call("delete_message", BOB, **await say(app, BOB, "typo"))
     at = await say(app, BOB, "an insult")
     sent = await app.call("get_message", BOB, **at)
-    await app.call("delete_message", CAT, reason="Rule 2", **at)
+    await app.call("delete_message", CAT, reason="Rule 2", **at, **SHOWN)
     assert await fields(app, "kind", "count", "channel_id", "sent_at", "reason") == [
         ("messages_deleted", 1, str(TEXT), sent["timestamp"], "Rule 2")
     ]
@@ -193,8 +222,31 @@ async def test_a_bot_that_keeps_deleting_is_news_only_once(app: AppHarness) -> N
     (first,) = await notices(app)
     assert not first["seen"]
     await app.call("ack_my_notices", BOB, {"last_id": first["id"]})
+    app.take_events()
     await app.call("delete_message", APP, **await say(app, BOB, "!skip"))
+    assert "USER_CASES_UPDATE" not in app.take_events()
     assert await fields(app, "count", "seen") == [(2, True)]
+    await app.call("delete_message", APP, reason="Rule 2", **await say(app, BOB, "ad"), **SHOWN)
+    await app.call("delete_message", CAT, **await say(app, BOB, "spam"))
+    assert await fields(app, "seen") == [(False,), (False,), (True,)]
+
+
+async def test_an_export_has_all_notices_and_a_deletion_erases_them(
+    app: AppHarness, tmp_path: Path
+) -> None:
+    rows = [
+        ModerationNotice(
+            id=app.leader.make_id(), user_id=BOB, guild_id=GUILD, kind="nickname", actor="bot"
+        )
+        for _ in range(201)
+    ]
+    await app.leader.write(rows)
+    assert len(await notices(app)) == 200
+    await write_export(app.leader, BOB, tmp_path / "export.zip")
+    with ZipFile(tmp_path / "export.zip") as archive:
+        assert len(json.loads(archive.read("cases.json"))["notices"]) == 201
+    await operate(app, "delete_user", {"user": "bob"})
+    assert await app.leader.metadata.list_notices(BOB, 1) == []
 
 
 async def test_bots_get_no_notices(app: AppHarness) -> None:

@@ -33,7 +33,7 @@ async def test_a_member_is_told_and_the_owner_finds_the_revert(
     # The settings have no banners, so a toast tells him there.
     await page.goto(f"{server.url}/settings/appearance")
     body = {"action": "timeout", "duration_seconds": 600, "user_ids": [bob_id]}
-    headers = {"X-Audit-Log-Reason": "Insults"}
+    headers = {"X-Audit-Log-Reason": "Insults", "X-Hearth-Show-Reason": "1"}
     await owner.call("POST", f"/guilds/{guild}/members/actions", json=body, headers=headers)
     await expect(page.get_by_text("Reason: Insults")).to_be_visible()
     await page.goto(f"{server.url}/channels/{guild}/{general}")

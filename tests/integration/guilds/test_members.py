@@ -218,6 +218,17 @@ async def test_voice_changes_fail_for_members_who_are_not_in_voice(
     assert (response.status, response.code) == (400, 40032)
 
 
+@pytest.mark.parametrize(("flag", "shown"), [("1", "bye"), ("0", None)])
+async def test_a_header_shows_the_reason_to_the_member(
+    guild_env: GuildEnv, flag: str, shown: str | None
+) -> None:
+    path = f"/guilds/{guild_env.guild}/members/{guild_env.bob.id}"
+    headers = {"X-Audit-Log-Reason": "bye", "X-Hearth-Show-Reason": flag}
+    await guild_env.ann.delete(path, headers=headers)
+    (notice,) = (await guild_env.bob.get("/users/@me/cases")).body["notices"]
+    assert notice["reason"] == shown
+
+
 async def test_members_can_be_kicked(guild_env: GuildEnv) -> None:
     await guild_env.ann.connect()
     await guild_env.bob.connect()

@@ -25,6 +25,14 @@ class ModerationNoticeQueries(BaseQueries):
         clause = "WHERE user_id = ? AND guild_id = ? AND kind = 'ban'"
         return await self._few(MODERATION_NOTICES, clause, user_id, guild_id)
 
+    async def has_seen_bot_deletion(self, guild_id: int, user_id: int) -> bool:
+        """Return whether a user has read that a bot deletes their messages in a guild."""
+        clause = (
+            "WHERE user_id = ? AND guild_id = ? AND kind = 'messages_deleted' AND actor = 'bot'"
+            " AND seen = 1 ORDER BY id DESC LIMIT 1"
+        )
+        return bool(await self._few(MODERATION_NOTICES, clause, user_id, guild_id))
+
     async def list_expired_notices(self, before_id: int, limit: int) -> list[ModerationNotice]:
         """Return up to `limit` notices with IDs below `before_id`. A ban's lasts as long as it."""
         clause = "WHERE id < ? AND kind <> 'ban' LIMIT ?"

@@ -190,8 +190,11 @@ export async function giveRole(guildId: Id, userId: Id, roleId: Id, on: boolean)
 
 // Members
 
+/** Lets the affected member read the reason. Only for forms that say so. */
+export const SHOW_REASON = { "X-Hearth-Show-Reason": "1" };
+
 export async function kick(guildId: Id, userId: Id, reason: string): Promise<void> {
-  await request("DELETE", `/guilds/${guildId}/members/${userId}`, { reason });
+  await request("DELETE", `/guilds/${guildId}/members/${userId}`, { reason, headers: SHOW_REASON });
 }
 
 export async function ban(guildId: Id, userId: Id, reason: string, deleteSeconds: number): Promise<void> {
@@ -226,6 +229,7 @@ export async function timeOut(guildId: Id, userId: Id, seconds: number, reason: 
   const until = seconds ? new Date(serverNow() + seconds * 1000).toISOString() : null;
   await request("PATCH", `/guilds/${guildId}/members/${userId}`, {
     reason,
+    headers: SHOW_REASON,
     body: { communication_disabled_until: until },
   });
 }

@@ -5,6 +5,7 @@ import type { Channel, Id, Member, Message } from "../../core/api/types.ts";
 import { channels, noteChannel } from "../../store/guilds/channels.ts";
 import { memberOf, noteMember } from "../../store/guilds/guilds.ts";
 import { learn } from "../../store/users/users.ts";
+import { SHOW_REASON } from "../guilds/guilds.ts";
 
 export type Query = NonNullable<Options["query"]>;
 
@@ -31,7 +32,7 @@ export async function prune(guildId: Id, days: number, roleIds: Id[], reason: st
 }
 
 export function actOn(guildId: Id, userIds: Id[], action: MembersAction, reason = ""): Promise<Outcome> {
-  return request<Outcome>("POST", `/guilds/${guildId}/members/actions`, { reason, body: { ...action, user_ids: userIds } });
+  return request<Outcome>("POST", `/guilds/${guildId}/members/actions`, { reason, headers: SHOW_REASON, body: { ...action, user_ids: userIds } });
 }
 
 export async function lookUpPerson(guildId: Id, userId: Id): Promise<Person> {

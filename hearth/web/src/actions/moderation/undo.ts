@@ -3,6 +3,7 @@ import { request } from "../../api/client.ts";
 import type { AuditEntry, Id, User } from "../../core/api/types.ts";
 import { type Action, OWN_ACTIONS, type Undone } from "../../core/moderation/undo.ts";
 import { learn } from "../../store/users/users.ts";
+import { SHOW_REASON } from "../guilds/guilds.ts";
 
 /** Maximum actions in one request. */
 const MOST = 1000;
@@ -64,7 +65,7 @@ export async function eraseAction(guildId: Id, id: Id): Promise<void> {
 /** Delete what a person wrote in the last hour, in all channels that the caller moderates. Return the number. */
 export async function deleteLastHour(guildId: Id, userId: Id, reason: string): Promise<number> {
   const body = { user_id: userId, seconds: 3600 };
-  return (await request<{ deleted: number }>("POST", `/guilds/${guildId}/messages/bulk-delete`, { reason, body })).deleted;
+  return (await request<{ deleted: number }>("POST", `/guilds/${guildId}/messages/bulk-delete`, { reason, headers: SHOW_REASON, body })).deleted;
 }
 
 /** Take back the caller's latest action of one kind against each of these people. */
