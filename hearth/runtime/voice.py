@@ -28,7 +28,7 @@ from hearth.core.voice.events import (
     VoiceStateUpdate,
 )
 from hearth.core.voice.models import Call, StageInstance, VoiceChannel, VoiceState
-from hearth.core.voice.permissions import VoiceTicket, reconcile_state
+from hearth.core.voice.permissions import VoiceTicket, can_stay, reconcile_state
 from hearth.core.voice.placement import room_node_id
 from hearth.core.voice.tokens import sign_token
 from hearth.core.voice.voice_rooms import EMPTY_GRACE_S, RECONNECT_GRACE_S
@@ -317,9 +317,12 @@ def reconcile_voice_states(runtime: Runtime, aggregate: Aggregate) -> None:
     The dispatcher calls this after every change to an aggregate. It must stay synchronous.
     """
     snapshot = aggregate.snapshot
-    if snapshot is None or not snapshot.voice_states:
+    if snapshot is None:
         return
     wall_ms = runtime.wall_ms()
+    runtime.voice.departures.revoke_grants(
+        aggregate.id, lambda state: can_stay(snapshot, state, wall_ms), runtime.clock.now()
+    )
     changes: list[VoiceStateChange] = []
     for state in snapshot.voice_states.values():
         silenced = _has_read_only_owner(runtime, snapshot, state.user_id)

@@ -182,13 +182,18 @@ def _apply_restrictions(
     snapshot: Snapshot, state: VoiceState, wall_ms: int, *, enters: bool
 ) -> VoiceState:
     """Return a voice state with the channel's restrictions. Everyone `enters` a stage as
-    a listener."""
+    a listener, and keeps their role if they only change the tab or device."""
     video = state.self_video and can_stream(snapshot, state, wall_ms)
     before = snapshot.voice_states.get(state.user_id)
     channel = snapshot.channels.get(state.channel_id)
     if channel is not None and channel.type == ChannelType.GUILD_STAGE_VOICE:
-        is_new = enters and (before is None or before.channel_id != state.channel_id)
-        return replace(state, self_video=video, suppress=state.suppress or is_new)
+        if before is not None and before.channel_id == state.channel_id:
+            state = replace(
+                state, suppress=before.suppress, request_to_speak_ms=before.request_to_speak_ms
+            )
+        elif enters:
+            state = replace(state, suppress=True)
+        return replace(state, self_video=video)
     return replace(state, self_video=video, suppress=is_suppressed(snapshot, state, wall_ms))
 
 

@@ -1,6 +1,9 @@
 """Remembers how users left voice without asking to, so that a rejoin can be decided later."""
 
+from collections.abc import Callable
+
 from msgspec import Struct
+from msgspec.structs import replace
 
 from hearth.core.caches import BoundedDict
 from hearth.core.voice.models import VoiceState
@@ -34,13 +37,37 @@ class DepartureLog:
         """By voice session."""
         self._joins = BoundedDict[int, VoiceState](MAX_CACHED_ENTRIES)
         """The newest of each user."""
+        self._granted = BoundedDict[int, set[str]](MAX_CACHED_ENTRIES)
+        """The voice sessions that may return with what a moderator has granted, by guild or DM."""
 
     def record_join(self, state: VoiceState) -> None:
         self._departures.pop(state.session_id, None)
         self._joins[state.user_id] = state
 
     def record_departure(self, departure: Departure) -> None:
-        self._departures[departure.state.session_id] = departure
+        state = departure.state
+        self._departures[state.session_id] = departure
+        self._granted[state.home_id] = {*self._granted.get(state.home_id, ()), state.session_id}
+
+    def revoke_grants(
+        self, home_id: int, may_stay: Callable[[VoiceState], bool], now: float
+    ) -> None:
+        """Take the place on a stage and the admission from absent users who couldn't have stayed.
+
+        They would otherwise get both back after a short timeout, or a kick and a new invite.
+        """
+        kept: set[str] = set()
+        for session_id in self._granted.pop(home_id, ()):
+            departure = self._departures.get(session_id)
+            if departure is None or not departure.is_recent(now):
+                continue
+            if may_stay(departure.state):
+                kept.add(session_id)
+                continue
+            state = replace(departure.state, suppress=True, request_to_speak_ms=None, let_in=False)
+            self._departures[session_id] = replace(departure, state=state)
+        if kept:
+            self._granted[home_id] = kept
 
     def find(self, home_id: int, user_id: int, session_id: str) -> Departure | None:
         """Return a user's own departure. Voice session IDs are public."""

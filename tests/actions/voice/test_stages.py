@@ -1,15 +1,18 @@
-"""How a stage ends: by a moderator, or after waiting for users whose connection was lost."""
+"""How a stage ends, and who keeps a place on it after a reload or in a second tab."""
 
 import asyncio
 
 import pytest
 
 from hearth.actions.voice import participants
+from hearth.core.errors import ApiError
 from hearth.core.operations import SYSTEM
+from hearth.core.permissions import P
+from hearth.core.serialization import timestamp
 from hearth.core.voice import departures
 from hearth.core.voice.permissions import media_permissions
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, AppHarness
-from tests.support.actions.voice_states import WHERE, channel, send_voice_state
+from tests.support.actions.voice_states import WHERE, channel, grant, send_voice_state
 
 
 async def host_stage(app: AppHarness) -> int:
@@ -19,6 +22,17 @@ async def host_stage(app: AppHarness) -> int:
     await app.call("create_stage_instance", ANN, {"channel_id": str(channel_id), "topic": "news"})
     await app.call("update_self_voice_state", ANN, {"suppress": False}, **WHERE)
     return channel_id
+
+
+async def make_bob_a_speaker(app: AppHarness) -> None:
+    await app.call("update_voice_state", ANN, {"suppress": False}, user_id=BOB, **WHERE)
+    await app.call("update_self_voice_state", BOB, {"request_to_speak_timestamp": None}, **WHERE)
+
+
+async def time_out_bob_briefly(app: AppHarness) -> None:
+    for until in (timestamp(app.leader.wall_ms() + 60_000), None):
+        timeout = {"communication_disabled_until": until}
+        await app.call("update_guild_member", ANN, timeout, user_id=BOB, **WHERE)
 
 
 async def lose_connection(app: AppHarness, user_id: int) -> str:
@@ -103,3 +117,62 @@ async def test_ending_a_stage_silences_only_its_own_speakers(app: AppHarness) ->
     states = snapshot.voice_states.values()
     heard = [each.user_id for each in states if media_permissions(snapshot, each, 0)[0]]
     assert heard == [CAT]
+
+
+@pytest.mark.parametrize("role", ["listener", "asked", "invited", "speaker"])
+async def test_joining_from_a_second_tab_keeps_the_role(app: AppHarness, role: str) -> None:
+    channel_id = await host_stage(app)
+    await send_voice_state(app, BOB, channel_id)
+    if role == "asked":
+        await grant(app, P.REQUEST_TO_SPEAK)
+        request = {"request_to_speak_timestamp": "2100-01-01T00:00:00Z"}
+        await app.call("update_self_voice_state", BOB, request, **WHERE)
+    elif role == "invited":
+        await app.call("update_voice_state", ANN, {"suppress": False}, user_id=BOB, **WHERE)
+    elif role == "speaker":
+        await make_bob_a_speaker(app)
+    before = (await app.snapshot()).voice_states[BOB]
+    await send_voice_state(app, BOB, channel_id, "second tab")
+    snapshot = await app.snapshot()
+    after = snapshot.voice_states[BOB]
+    assert media_permissions(snapshot, after, 0)[0] is (role == "speaker")
+    assert after.request_to_speak_ms == before.request_to_speak_ms
+
+
+@pytest.mark.parametrize("sanction", ["none", "timeout", "kick", "no permission"])
+async def test_an_absent_speaker_loses_the_place_to_a_sanction_that_has_ended(
+    app: AppHarness, sanction: str
+) -> None:
+    channel_id = await host_stage(app)
+    await send_voice_state(app, BOB, channel_id)
+    await make_bob_a_speaker(app)
+    await lose_connection(app, ANN)  # The guild's voice channels are then empty.
+    lost = await lose_connection(app, BOB)
+    if sanction == "timeout":
+        await time_out_bob_briefly(app)
+    elif sanction == "kick":
+        await app.call("delete_guild_member", ANN, user_id=BOB, **WHERE)
+        invite = await app.call("create_channel_invite", ANN, {}, channel_id=channel_id)
+        await app.call("accept_invite", BOB, code=invite["code"])
+    elif sanction == "no permission":
+        overwrite = {"channel_id": channel_id, "overwrite_id": BOB}
+        deny = {"type": 1, "deny": str(P.CONNECT)}
+        await app.call("set_channel_permission_overwrite", ANN, deny, **overwrite)
+        await app.call("delete_channel_permission_overwrite", ANN, **overwrite)
+    await send_voice_state(app, BOB, channel_id, "reloaded", rejoin_session_id=lost)
+    assert (await app.snapshot()).voice_states[BOB].suppress is (sanction != "none")
+
+
+async def test_a_timeout_ends_the_admission_of_an_absent_user(app: AppHarness) -> None:
+    channel_id = await channel(app)
+    await send_voice_state(app, BOB, await channel(app))
+    deny = {"type": 1, "deny": str(P.CONNECT)}
+    await app.call(
+        "set_channel_permission_overwrite", ANN, deny, channel_id=channel_id, overwrite_id=BOB
+    )
+    move = {"channel_id": str(channel_id)}
+    await app.call("update_guild_member", ANN, move, user_id=BOB, **WHERE)
+    lost = await lose_connection(app, BOB)
+    await time_out_bob_briefly(app)
+    with pytest.raises(ApiError):
+        await send_voice_state(app, BOB, channel_id, "reloaded", rejoin_session_id=lost)
