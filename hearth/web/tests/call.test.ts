@@ -1,7 +1,9 @@
 // @vitest-environment happy-dom
 // What the user is told about their call, after each change from outside the tab.
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
-import { call, join, leave, retry, setDeafened, setMuted } from "../src/actions/voice/voice.ts";
+import { createRoot } from "solid-js";
+import { rejoinAfterReload } from "../src/actions/voice/rejoin.ts";
+import { call, join, joinUnmuted, leave, retry, setDeafened, setMuted } from "../src/actions/voice/voice.ts";
 import { askToSpeak } from "../src/actions/voice/stage.ts";
 import { wishes } from "../src/actions/voice/voiceTalk.ts";
 import { changeBlur, flipCamera, setCameraOn } from "../src/actions/voice/voiceVideo.ts";
@@ -18,7 +20,7 @@ import { began, connectionIs } from "../src/store/users/session.ts";
 import { restriction } from "../src/store/voice/restriction.ts";
 import { callStatus, expectsAudio } from "../src/store/voice/status.ts";
 import { own, ownIs, ringing, voiceOf } from "../src/store/voice/voice.ts";
-import { camera, changeVolume, setBlur, setCamera, setPriorityKey, setSounds } from "../src/store/voice/voiceDevice.ts";
+import { camera, changeVolume, setBlur, setCamera, setMode, setPriorityKey, setSounds } from "../src/store/voice/voiceDevice.ts";
 import { notice, setStreamedDevice, watched, watchUser } from "../src/store/voice/voiceRoom.ts";
 import type { VoiceState } from "../src/core/api/types.ts";
 import { navigate, path } from "../src/ui/router.ts";
@@ -53,7 +55,7 @@ const { command, openCamera, show, listeners } = vi.hoisted(() => ({
 vi.mock("../src/actions/users/session.ts", () => ({ command, connection: null }));
 vi.mock("../src/actions/voice/remotes/receiver.ts", () => ({}));
 const alerts = vi.hoisted(() => ({ show: vi.fn(), close: vi.fn() }));
-vi.mock("../src/parts/notifications/alerts.ts", () => alerts);
+vi.mock("../src/parts/notifications/tray.ts", () => alerts);
 const say = vi.hoisted(() => vi.fn());
 vi.mock("../src/ui/toast.tsx", async (original) => ({ ...(await original<object>()), say }));
 vi.mock("../src/voice/devices.ts", () => ({ openCamera, openOppositeCamera: () => openCamera("back") as unknown }));
@@ -513,10 +515,14 @@ function storeInOtherTab(name: string, value: unknown): void {
 const notices = () => say.mock.calls.map(([message]) => message as string);
 
 function stubRequests() {
-  const fetch = vi.fn(() => Promise.resolve(Response.json({})));
+  const fetch = vi.fn((_url: string, _init: RequestInit) => Promise.resolve(Response.json({})));
   vi.stubGlobal("fetch", fetch);
   return fetch;
 }
+
+/** Count the requests that ring everyone. */
+const rings = (fetch: ReturnType<typeof stubRequests>) =>
+  fetch.mock.calls.filter(([, { body }]) => body === '{"recipients":null}').length;
 
 test("the call follows a mute, a deafen and a volume from another tab, but not its log-out", () => {
   storeInOtherTab("muted", true);
@@ -548,6 +554,25 @@ test("a call on another device is shown as it is, and its mute continues here", 
   update({ session_id: "there", self_mute: true });
   join(storedChannel(VOICE));
   expect(own.selfMute).toBe(true);
+});
+
+test("taking a call back from another device keeps its mute", () => {
+  update({ session_id: "there", self_mute: true });
+  vi.advanceTimersByTime(2_000);
+  expect([own.phase, microphoneControl().icon]).toEqual(["failed", "micOff"]);
+  retry();
+  expect(requests().at(-1)?.self_mute).toBe(true);
+});
+
+test("joining unmuted doesn't open the microphone of another tab's call", async () => {
+  setMuted(true);
+  update({ self_mute: true });
+  leave();
+  const joining = joinUnmuted(storedChannel(GROUP));
+  expect(localStorage.getItem("hearth.voice.muted")).toBe("true");
+  await connectToGroup();
+  await joining;
+  expect(wishes().muted).toBe(false);
 });
 
 test.each<[string, string, string, () => void]>([
@@ -603,7 +628,7 @@ async function ringGroup() {
   const fetch = stubRequests();
   const calling = call(storedChannel(GROUP), true);
   await vi.advanceTimersByTimeAsync(300);
-  expect(fetch).not.toHaveBeenCalled();
+  expect(rings(fetch)).toBe(0);
   await connectToGroup();
   await calling;
   receive("CALL_UPDATE", { channel_id: GROUP, ringing: [bob.id] });
@@ -622,7 +647,41 @@ test.each([
   receive("CALL_DELETE", { channel_id: GROUP });
   retry();
   await connectToGroup();
-  expect([fetch.mock.calls.length, own.failure]).toEqual([2, null]);
+  await vi.advanceTimersByTimeAsync(0);
+  expect([rings(fetch), own.failure]).toEqual([2, null]);
+});
+
+test("a call ends without an answer even if no event says so, and frees the push-to-talk key", async () => {
+  setMode("push");
+  onTestFinished(() => setMode("activity"));
+  await ringGroup();
+  vi.advanceTimersByTime(30_000);
+  expect(own.failure).toBeNull();
+  vi.advanceTimersByTime(5_000);
+  expect([own.failure?.text, printableTalkKeys()]).toEqual(["No answer.", []]);
+  retry();
+  await connectToGroup();
+  expect(own.failure).toBeNull();
+});
+
+test.each([
+  ["rings", 1],
+  ["was answered", 0],
+])("after a reload, a call that %s and has ended is placed %d times", async (state, count) => {
+  vi.spyOn(performance, "getEntriesByType").mockReturnValue([{ type: "reload" } as PerformanceNavigationTiming]);
+  const loadPage = () => onTestFinished(createRoot((dispose) => (rejoinAfterReload(), dispose)));
+  onTestFinished(() => sessionStorage.clear());
+  loadPage();
+  const fetch = await ringGroup();
+  if (state === "was answered") update({ user_id: bob.id, session_id: "bob", guild_id: null, channel_id: GROUP });
+  dispatchEvent(new Event("pagehide"));
+  leave();
+  receive("CALL_DELETE", { channel_id: GROUP });
+  fetch.mockClear();
+  loadPage();
+  await vi.advanceTimersByTimeAsync(0);
+  await connectToGroup();
+  expect(rings(fetch)).toBe(count);
 });
 
 test("an answered call continues, also after the other person has left", async () => {
@@ -630,6 +689,7 @@ test("an answered call continues, also after the other person has left", async (
   update({ user_id: bob.id, session_id: "bob", guild_id: null, channel_id: GROUP });
   receive("CALL_UPDATE", { channel_id: GROUP, ringing: [] });
   update({ user_id: bob.id, session_id: "bob", guild_id: null, channel_id: null });
+  vi.advanceTimersByTime(60_000);
   expect(own.failure).toBeNull();
 });
 
@@ -640,11 +700,9 @@ test("somebody who calls back rings, and replaces the outcome", async () => {
   expect([own.phase, ringing()]).toEqual(["none", [GROUP]]);
 });
 
-test("a call that can't ring ends, and says why", async () => {
+test("a refused call ends at once, and says why", async () => {
   stubRequests().mockResolvedValue(Response.json({ code: 50007, message: "No" }, { status: 403 }));
-  const calling = call(storedChannel(GROUP), true);
-  await connectToGroup();
-  await calling;
+  await call(storedChannel(GROUP), true);
   expect(own.failure).toMatchObject({ text: "Couldn't place the call.", again: true });
 });
 
@@ -653,7 +711,7 @@ test("a call that is hung up before it exists rings nobody", async () => {
   const calling = call(storedChannel(GROUP), true);
   leave();
   await calling;
-  expect(fetch).not.toHaveBeenCalled();
+  expect(rings(fetch)).toBe(0);
 });
 
 const AT = "2027-01-01T00:00:00Z";

@@ -6,7 +6,8 @@ import { channels, isPrivate } from "../../store/guilds/channels.ts";
 import { myId, session } from "../../store/users/session.ts";
 import { calls, canJoin, homeOf, myVoice, own, voiceOf } from "../../store/voice/voice.ts";
 import { watchedUsers, watchUser } from "../../store/voice/voiceRoom.ts";
-import { join, lookForCall, setDeafened, setMuted } from "./voice.ts";
+import { isRinging } from "./ringing.ts";
+import { call as placeCall, join, lookForCall, setDeafened, setMuted } from "./voice.ts";
 
 const STORAGE_KEY = "hearth.call";
 /** How long the server may take to report an ongoing private call. */
@@ -21,6 +22,7 @@ function currentCall(): SavedCall | null {
     channelId: own.channelId,
     voiceSessionId: myVoice()?.session_id,
     rejoinSessionId: own.guildId ? own.rejoinSessionId : undefined,
+    isRinging: isRinging(),
     muted: own.selfMute,
     deafened: own.selfDeaf,
     watching: watchedUsers(),
@@ -57,7 +59,8 @@ function rejoin(call: SavedCall): void {
   // A reload never undoes a mute, which another tab may have made since.
   if (call.muted) setMuted(true);
   if (call.deafened) setDeafened(true);
-  join(channel, call.rejoinSessionId);
+  if (call.isRinging) void placeCall(channel, true);
+  else join(channel, call.rejoinSessionId);
   for (const userId of call.watching) watchUser(userId);
 }
 
@@ -74,7 +77,7 @@ export function rejoinAfterReload(): void {
     if (!call || !channel) return;
     // Joining a private call that has ended would start a new one. The answer must come promptly, or it
     // could be a later call that the user has not accepted.
-    const mayHaveEnded = isPrivate(channel) && !calls[channel.id];
+    const mayHaveEnded = isPrivate(channel) && !calls[channel.id] && !call.isRinging;
     if (mayHaveEnded) lookForCall(channel.id);
     timer = setTimeout(
       () => {

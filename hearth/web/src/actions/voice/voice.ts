@@ -17,6 +17,7 @@ import type { Failure } from "../../voice/machine.ts";
 import type { TalkListener } from "../../voice/talk.ts";
 import { command, connection } from "../users/session.ts";
 import { forgetAbsence, takeLongAbsence } from "./absence.ts";
+import { awaitJoin } from "./awaitJoin.ts";
 import { missingAnswer, ringOnceJoined } from "./ringing.ts";
 import { ask, currentTalk, differs, encryptionMode, playSound, replaceTalk, sendFlags, wishes } from "./voiceTalk.ts";
 import { hide } from "./voiceVideo.ts";
@@ -138,6 +139,11 @@ function awaitCause(expectsToken = !currentTalk()): void {
   }, CAUSE_MS);
 }
 
+/** The controls have shown the other device's mute, so it continues when this tab takes the call over. */
+function keepMuteOfOtherDevice(): void {
+  if (store.voiceOnOtherDevice()?.self_mute) device.setMuted(true);
+}
+
 /** Join a channel's voice, and leave the current one. `rejoinSessionId` continues a voice session, with its place on a stage. */
 export function join(channel: Channel, rejoinSessionId?: string): void {
   if (isAgeGated(channel.id)) return;
@@ -148,8 +154,7 @@ export function join(channel: Channel, rejoinSessionId?: string): void {
   const guildId = channel.guild_id ?? null;
   const { phase, again, deafMic, guildId: was } = store.own;
   if (phase !== "asking") beforeJoin = { phase, again, deafMic };
-  // The controls have shown the other device's mute, so it continues here.
-  if (store.voiceOnOtherDevice()?.self_mute) device.setMuted(true);
+  keepMuteOfOtherDevice();
   if (phase !== "none" && was !== guildId) leave();
   store.ownIs({
     again: false,
@@ -160,6 +165,17 @@ export function join(channel: Channel, rejoinSessionId?: string): void {
     deafMic: null,
   });
   beginAfresh(rejoinSessionId);
+}
+
+/** Join with an open microphone. The call that the user comes from must not hear it, in this tab or another. */
+export async function joinUnmuted(channel: Channel): Promise<void> {
+  if (store.isInCall() || !store.currentVoice()) {
+    leave();
+    setMuted(false);
+    return join(channel);
+  }
+  join(channel);
+  if (await awaitJoin(channel.id)) setMuted(false);
 }
 
 /** Return to the call that a refused join would have replaced. Return false if there is none. */
@@ -205,6 +221,8 @@ export function retry(): void {
   const channel = store.myChannel();
   if (!channel) return store.ownEnded();
   const startsCall = !channel.guild_id && (store.own.failure?.unanswered ?? !store.calls[channel.id]);
+  keepMuteOfOtherDevice();
+  copyFlags();
   beginAfresh();
   if (startsCall) void ringOnceJoined(channel.id, hangUp);
 }

@@ -44,7 +44,7 @@ const mayTakePriority = (): boolean => may(myChannel(), "PRIORITY_SPEAKER");
 
 /** Return the codes of the keys that do something in the current call. Without the permission, the priority key is plain push to talk. */
 export function talkKeys(): string[] {
-  if (own.phase === "none") return [];
+  if (!isInCall()) return [];
   if (usesPushToTalk()) return [device.pushKey(), device.priorityKey()].filter(Boolean);
   return device.priorityKey() && mayTakePriority() ? [device.priorityKey()] : [];
 }

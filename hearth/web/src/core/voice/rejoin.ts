@@ -10,6 +10,8 @@ export interface SavedCall {
   voiceSessionId?: string;
   /** The voice session to continue. A call that hadn't connected yet has none. */
   rejoinSessionId?: string;
+  /** Whether nobody had answered yet. The reload ends such a call, so it is placed again. */
+  isRinging?: boolean;
   muted: boolean;
   deafened: boolean;
   /** The users whose streams were being watched. */
