@@ -35,6 +35,7 @@ from hearth.actions.notifications.fanout import (
     SLICE_S,
     NotificationFanout,
 )
+from hearth.actions.notifications.page_delays import PageDelays
 from hearth.actions.notifications.push.grouping import KINDS_BY_URGENCY, NotificationGrouper
 from hearth.actions.notifications.push.outbox import CLOSE_TIMEOUT_S, Outcome, PushJob, PushOutbox
 from hearth.actions.notifications.push.revisions import NotificationReviser
@@ -182,6 +183,7 @@ class Notifier:
         """Notifications sent as part of large batches."""
         self._last_message_at = 0.0
         self._suppressed = SuppressedNotifications(runtime)
+        self._page_delays = PageDelays()
         self._saved_cursors: dict[int, int] = {}
         """The stored cursor of each journal that has been recovered."""
         self._save_lock = asyncio.Lock()
@@ -318,8 +320,14 @@ class Notifier:
         """Leave a notification to the user's clients."""
         if post.call:
             self._suppressed.discard_call(user_id, post.channel_id)
-        ask = self._is_due_soon(user_id, post) and self.recipients.can_confirm(user_id)
+        is_at_page = self.recipients.can_confirm(user_id)
+        ask = is_at_page and self._is_due_soon(user_id, post)
         self._suppressed.add(user_id, post, ask=ask)
+        due_ms = post.at_ms + self.recipients.get_settings(user_id).preferences.delay_s * 1000
+        if ask:  # The page announces the channel's waiting messages with this one.
+            self._page_delays.discard(user_id, post.channel_id)
+        elif is_at_page and due_ms > self.runtime.wall_ms():
+            self._page_delays.add(user_id, post, due_ms)
         # The next leader resumes the messages that are saved as waiting.
         self.decision_log.add(
             user_id, post, "waiting" if ask and not post.call else "never", "active"
@@ -338,18 +346,34 @@ class Notifier:
         return member is not None and not post.roles.isdisjoint(member.roles)
 
     def settle(self) -> None:
-        """Record the notifications that clients have confirmed."""
+        """Record what clients have confirmed, and requeue what they left before announcing."""
+        for user_id, post in self._page_delays.pop_due(self.runtime.wall_ms()):
+            if self._is_unannounced(user_id, post):
+                self._requeue(user_id, post)
         for entry in self._suppressed.settle():
             if isinstance(entry.subject, PushJob):
                 self._mark_delivered(entry.subject)
             elif not entry.subject.call:
                 self.decision_log.add(entry.user_id, entry.subject, "never", "active")
 
+    def _is_unannounced(self, user_id: int, post: NotifiablePost) -> bool:
+        """Return whether a user has left their page, and no newer message notifies them."""
+        if self.recipients.can_confirm(user_id) or not self.runtime.jobs.covers(post.aggregate_id):
+            return False
+        if user_id in self.delay_queue.waiting_users(post.channel_id):
+            return False
+        pushed = self.grouper.groups_of(user_id).get(post.channel_id)
+        return pushed is None or pushed.last_id < post.id
+
+    def _requeue(self, user_id: int, post: NotifiablePost) -> None:
+        """Decide about a suppressed message again."""
+        number = self.delay_queue.add(post, RECHECKED_POSTS)
+        self.delay_queue.schedule(post, number, 0, self.runtime.wall_ms(), {user_id})
+
     def on_connection_lost(self, user_id: int, last_seen: float) -> None:
         """Requeue what was suppressed after a client was last seen alive."""
         if self.recipients.is_active(user_id):
             return  # Another client has it, or will be reported too.
-        now_ms = self.runtime.wall_ms()
         for entry in self._suppressed.take(user_id, lambda entry: entry.at >= last_seen):
             subject = entry.subject
             if not self.runtime.leads(entry.aggregate_id):
@@ -361,8 +385,7 @@ class Notifier:
             elif subject.call:
                 self.calls.notify(user_id, subject)
             else:
-                number = self.delay_queue.add(subject, RECHECKED_POSTS)
-                self.delay_queue.schedule(subject, number, 0, now_ms, {user_id})
+                self._requeue(user_id, subject)
         # This client has had the rest, whatever becomes of the user's other clients.
         self._suppressed.forget(user_id)
 

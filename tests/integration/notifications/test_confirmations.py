@@ -348,6 +348,44 @@ async def test_regular_heartbeats_confirm_delayed_messages(scene: Scene) -> None
     assert await scene.pushes(2) == ["message"]
 
 
+@pytest.mark.parametrize("ending", ["hidden", "closed"])
+@pytest.mark.parametrize(
+    ("meanwhile", "pushes"),
+    [("nothing", ["message"]), ("read", []), ("mention", ["mention"]), ("return", [])],
+)
+async def test_a_delayed_message_is_pushed_if_its_page_has_left(
+    scene: Scene, ending: str, meanwhile: str, pushes: list[str]
+) -> None:
+    page = await scene.open()
+    message_id = await scene.say("hello")
+    assert await scene.pushes(5) == []
+    page.say((1, page.seq))
+    await scene.env.settle()
+    if ending == "hidden":
+        page.say((3, {"status": "online", "afk": True}))
+    else:
+        page.goodbye(1001)
+        scene.running.clear()
+    assert await scene.pushes(10) == []
+    if meanwhile == "read":
+        await scene.env.call("ack_message", BOB, channel_id=TEXT, message_id=message_id)
+    elif meanwhile == "mention":
+        await scene.cause("mention")
+    elif meanwhile == "return":
+        await scene.open()
+    assert await scene.pushes(85) == pushes
+
+
+async def test_a_page_that_has_announced_a_delayed_message_leaves_no_push(scene: Scene) -> None:
+    page = await scene.open()
+    await scene.say("hello")
+    assert await scene.pushes(1) == []
+    await scene.cause("mention")
+    assert await scene.pushes(10) == []
+    page.say((3, {"status": "online", "afk": True}))
+    assert await scene.pushes(60) == []
+
+
 async def test_others_see_neither_silence_nor_a_switch_of_apps(scene: Scene) -> None:
     ann = await scene.env.connect(f"token{ANN}")
     page = await scene.open(is_frozen=True)
