@@ -88,6 +88,7 @@ def dump_session(
         hub.detached.get(session, False),
         session.confirms,
         session.batches_presences,
+        session.saved_status,
     )
     if hub.restoration is not None:
         hub.restoration.complete_dump(session, saved)
@@ -111,6 +112,7 @@ def load_session(saved: SavedSession) -> Session:
     session.presence = saved.presence or ONLINE
     session.confirms = saved.confirms
     session.batches_presences = saved.batches_presences
+    session.saved_status = saved.saved_status
     return session
 
 
@@ -179,6 +181,7 @@ class Arrival:
             session.token, self._pending.revoked = final.token, False
         self.prepend(final.base, final.sent, (payloads[index] for index in final.events))
         session.presence, session.present = final.presence or session.presence, final.present
+        session.saved_status = final.saved_status
         self.saved = final
         self.activate(call_ids)
 

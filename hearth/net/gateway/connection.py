@@ -683,7 +683,7 @@ class GatewayConnection(WebSocketConnection):
                 return
             # No await from here on, so that no commit is missed or delivered twice.
             if not bot:
-                status = user_data.settings["status"]
+                status = session.saved_status = user_data.settings["status"]
                 if request.presence is None or status == "invisible":
                     adopt_saved_status(session, status)
                 user_data.presences = hub.presences.contacts.watch(

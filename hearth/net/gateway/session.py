@@ -10,7 +10,7 @@ from itertools import accumulate, islice
 from operator import attrgetter
 
 from hearth.core.empty import EMPTY
-from hearth.core.users.presence import PresencePut
+from hearth.core.users.presence import PresencePut, Status
 from hearth.core.visibility import VisibilityIndex, message_access, visible_channels
 from hearth.net.compression.policy import Spans
 from hearth.net.gateway.websocket.codec import (
@@ -211,13 +211,13 @@ class Session:
         "events",
         "id",
         "intents",
-        "is_invisible",
         "is_restored",
         "is_silent",
         "is_user",
         "large_threshold",
         "presence",
         "present",
+        "saved_status",
         "sent",
         "shard",
         "token",
@@ -259,8 +259,8 @@ class Session:
         """GUILD_CREATE of a guild with more members lists online members only."""
         self.presence = ONLINE
         """The last presence of the session. It is shown again after a resume."""
-        self.is_invisible = False
-        """Whether the user's saved status is known to be Invisible, which overrules the client."""
+        self.saved_status: Status | None = None
+        """The status in the user's settings, if known. Invisible overrules the client."""
         self.present = False
         """Whether the session counts for its user's presence."""
         self.detached_at = 0.0

@@ -4,7 +4,7 @@ from typing import Protocol
 
 from msgspec import Struct
 
-from hearth.core.users.presence import PresencePut
+from hearth.core.users.presence import PresencePut, Status
 from hearth.core.users.subscriptions import Focus
 from hearth.net.gateway.member_lists.tracker import SubscriptionState
 from hearth.net.gateway.session import Session
@@ -35,6 +35,7 @@ class SavedSession(Struct, array_like=True):
     """Whether the client lost its connection, as opposed to being asked to reconnect."""
     confirms: bool = False
     batches_presences: bool = False
+    saved_status: Status | None = None
 
 
 class RemainingRecords(Protocol):

@@ -4,6 +4,7 @@ from typing import Any
 
 import pytest
 
+from hearth.net.gateway.arrivals import dump_session, load_session
 from tests.support.integration.gateway import ANN, BOB, GatewayEnv, received_statuses
 
 
@@ -52,3 +53,20 @@ async def test_a_session_that_was_away_resumes_as_invisible(gateway_env: Gateway
     resumed = await gateway_env.resume(f"token{BOB}", session.id, 1)
     assert "RESUMED" in resumed.names()
     assert received_statuses(ann, BOB) == ["offline"]
+
+
+async def test_saving_the_same_status_again_shows_no_hidden_session(
+    gateway_env: GatewayEnv,
+) -> None:
+    ann = await gateway_env.connect(f"token{ANN}")
+    await gateway_env.connect(f"token{BOB}", presence={"status": "invisible"})
+    await gateway_env.call("update_user_settings", BOB, {"status": "online", "theme": "light"})
+    await gateway_env.settle()
+    assert received_statuses(ann, BOB) == []
+
+
+async def test_the_saved_status_moves_with_a_session(gateway_env: GatewayEnv) -> None:
+    await choose(gateway_env, "invisible")
+    phone = await gateway_env.connect(f"token{BOB}")
+    moved = load_session(dump_session(gateway_env.gateway, phone.session))
+    assert moved.saved_status == "invisible"

@@ -42,6 +42,7 @@ from hearth.net.gateway.arrivals import Arrival, GapError, load_session
 from hearth.net.gateway.audience import in_shard
 from hearth.net.gateway.connection import Gateway
 from hearth.net.gateway.focus import presences
+from hearth.net.gateway.presence.sessions import adopt_saved_status
 from hearth.net.voice.dispatch import call_as_system
 from hearth.util.batches import Batcher
 
@@ -145,6 +146,10 @@ class SessionRestorer:
         if arrival.error is not None:
             raise arrival.error
         arrival.prepend(checkpoint.seq, checkpoint.seq, checkpoint.events + arrival.stand_in.events)
+        # A status from the replay applies too, unless a newer one has arrived live.
+        before, replayed = arrival.saved.saved_status, arrival.stand_in.saved_status
+        if replayed and replayed != before and session.saved_status == before:
+            adopt_saved_status(session, replayed)
         if not session.trim():
             raise GapError("too many events were missed")
 

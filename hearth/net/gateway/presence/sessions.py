@@ -35,7 +35,7 @@ _last_change = attrgetter("session_id", "claim", "put")
 
 def adopt_saved_status(session: Session, status: Status) -> None:
     """Give a session the status in its user's settings, without publishing it."""
-    session.is_invisible = status == "invisible"
+    session.saved_status = status
     if session.presence.status != status:
         session.presence = replace(session.presence, status=status)
 
@@ -113,7 +113,8 @@ class PresenceHandler:
     def update(self, session: Session, caller: Principal, put: PresencePut) -> None:
         """Handle opcode 3. Raises `ApiError` above the rate limit."""
         runtime, operation = self._runtime, operation_of(update_presence)
-        if session.is_invisible:  # A page that thaws may not have heard of the choice yet.
+        # A page that thaws may not have heard of the choice yet.
+        if session.saved_status == "invisible":
             put = replace(put, status="invisible")
         if put.is_visible or not session.presence.is_visible:  # Hiding must always work.
             count_call(runtime, runtime.null_aggregate, operation.bucket, operation.rate, caller, 0)
@@ -127,6 +128,8 @@ class PresenceHandler:
     def set_saved_status(self, user_id: int, status: Status) -> None:
         """Apply a user's choice to their sessions, including those whose client is asleep."""
         for session in self._hub.by_user.get(user_id, ()):
+            if session.saved_status == status:
+                continue  # Saving all settings again must not show a session that hides itself.
             before = session.presence
             adopt_saved_status(session, status)
             if session.present and session.presence != before:

@@ -629,6 +629,18 @@ async def test_a_page_gets_the_presences_that_its_worker_withheld(
     assert await page.statuses(new) == {ANN: "idle", BOB: "dnd"}
 
 
+@pytest.mark.parametrize(("before", "after"), [("online", "invisible"), ("invisible", "online")])
+async def test_a_session_resumes_with_the_status_that_was_saved_meanwhile(
+    old: Worker, new: Worker, before: str, after: str
+) -> None:
+    await old.call("update_user_settings", BOB, {"status": before})
+    phone = await User.at(old)
+    await old.leave("drain")
+    await new.call("update_user_settings", BOB, {"status": after})
+    assert await phone.resume(new) == "RESUMED"
+    assert phone.client.session.presence.status == after
+
+
 @pytest.mark.usefixtures("no_batch_timers")
 async def test_no_batch_waits_for_a_page_that_arrives_hidden(
     old: Worker, new: Worker, monkeypatch: pytest.MonkeyPatch
