@@ -74,6 +74,8 @@ async def _find_hidden(
         return [(aggregate_id, None, last_id)] if last_id else []
     with_badge = {thread.channel.id for thread in snapshot.joined_threads(user_id)}
     thread_ids = [id for id in channel_ids - with_badge if id not in snapshot.channels]
+    if not thread_ids:
+        return []
     threads = await runtime.metadata.threads(aggregate_id, thread_ids)
     snapshot = snapshot.with_threads(threads)
     return [

@@ -58,6 +58,25 @@ async def test_a_joined_thread_is_listed_without_a_mention(app: AppHarness):
     assert await list_hidden(app, ANN) == await list_hidden(app, CAT) == {}
 
 
+async def test_a_private_thread_that_the_user_was_removed_from_is_not_listed(app: AppHarness):
+    created = await app.call("create_thread", ANN, {"name": "Gift", "type": 12}, channel_id=TEXT)
+    thread_id = int(created["id"])
+    await say(app, ANN, f"<@{BOB}> a secret", thread_id)
+    await archive(app, thread_id)
+    assert [*await list_hidden(app, BOB)] == [thread_id]
+    await say(app, ANN, "one more thing", thread_id)
+    await app.call("delete_thread_member", ANN, channel_id=thread_id, user_id=BOB)
+    assert await list_hidden(app, BOB) == {}
+
+
+async def test_a_group_that_the_user_has_left_is_not_listed(app: AppHarness):
+    created = await app.call("create_dm", ANN, {"recipients": [str(BOB), str(CAT)]})
+    await say(app, ANN, f"<@{BOB}> hello", int(created["id"]))
+    await app.run_job(unread.step)
+    await app.call("delete_channel", BOB, channel_id=int(created["id"]))
+    assert await list_hidden(app, BOB) == {}
+
+
 async def test_a_thread_that_the_user_has_lost_is_not_listed(app: AppHarness):
     thread_id = await start_thread(app, f"<@{CAT}> a secret", HIDDEN)
     await archive(app, thread_id)
