@@ -56,6 +56,8 @@ async def add_my_message_reaction(scope: MessageScope, message_id: int, emoji_na
     runtime, member = scope.runtime, scope.member
     emoji = _parse_emoji(scope, emoji_name)
     menu = scope.snapshot.role_menus.get(message_id)
+    if menu is not None and not menu.reactions.keys() <= scope.snapshot.roles.keys():
+        await seed_reactions(scope, message_id)  # Earlier releases left a deleted role's emoji.
     if menu is not None and await pick_by_reaction(scope, menu, emoji, is_wanted=True):
         return
     message = await load_message(scope, message_id)

@@ -358,6 +358,18 @@ async def test_a_deleted_role_leaves_its_menus_until_the_undo(menu: Menu) -> Non
     assert (await menu.problems())[1:] == ["role_unknown", "role_unknown"]
 
 
+async def test_a_pick_clears_the_emoji_of_a_role_that_an_earlier_release_deleted(
+    app: AppHarness,
+) -> None:
+    menu = await create_menu(app, "reactions")
+    aggregate = await app.leader.load_aggregate(GUILD)
+    async with aggregate.call_state.lock:
+        await app.leader.commit(aggregate, delete=[(await app.snapshot()).roles[menu.red]])
+    assert await menu.reactions() == {RED: 1, BLUE: 1}
+    await menu.pick(menu.blue)
+    assert await menu.reactions() == {BLUE: 2}
+
+
 @pytest.mark.parametrize("is_copy_stored", [False, True])
 async def test_a_button_follows_its_roles_name_unless_it_has_a_label(
     app: AppHarness, is_copy_stored: bool
