@@ -86,8 +86,29 @@ def _replace_owners(data: Comparison) -> list[tuple[int, int, int]]:
         data.insert("members", membership | {"joined_at_ms": int(time.time() * 1000)})
         if data.has("bans"):
             data.delete("bans", membership)
+        if owner_id == new["owner_id"]:
+            _follow_succession(data, old, new)
         transfers.append((old["id"], old["owner_id"], owner_id))
     return transfers
+
+
+def _follow_succession(data: Comparison, old: Row, new: Row) -> None:
+    """Pass on the automations that the new owner has in the newer data, which would be paused.
+
+    Later steps take out the roles that the newer data doesn't offer. `choices.py` has the bots and
+    webhooks.
+    """
+    heir_id = new["owner_id"]
+    succession = old["owner_id"], heir_id
+    for menu, later in data.changed("role_menus", f"guild_id = {old['id']:d}"):
+        if later is not None and (menu["author_id"], later["author_id"]) == succession:
+            data.update("role_menus", menu, {"author_id": heir_id})
+    offer, later_offer = old.get("auto_role"), new.get("auto_role")
+    if offer and later_offer and (offer["author_id"], later_offer["author_id"]) == succession:
+        data.update("guilds", old, {"auto_role": offer | {"author_id": heir_id}})
+    senders = old.get("greeting_sender_id"), new.get("greeting_sender_id")
+    if senders == succession and old["greeting_text"] == new["greeting_text"]:
+        data.update("guilds", old, {"greeting_sender_id": heir_id})
 
 
 def _follow_owner_actions(data: Comparison) -> None:

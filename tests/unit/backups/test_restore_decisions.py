@@ -47,13 +47,12 @@ TABLES_FROM_THE_BACKUP = {
 
 OTHER_COLUMNS = {
     "guilds": {
-        "has a step of its own": "owner_id",
+        "has a step of its own": "owner_id greeting_sender_id",
         "decides no access": """
             name icon description afk_channel_id afk_timeout system_channel_id system_channel_flags
             rules_channel_id default_message_notifications preferred_locale nsfw_level splash
             public_updates_channel_id safety_alerts_channel_id premium_progress_bar_enabled banner
             discovery_splash home_header raid_counts_from_ms greeting_text greeting_channel_id
-            greeting_sender_id
         """,
         "names an invite, which has its own row": "widget_code",
     },
@@ -86,7 +85,10 @@ OTHER_COLUMNS = {
             guide_author_ids first_steps resources
         """,
     },
-    "role_menus": {"decides no access": "channel_id author_id has_buttons"},
+    "role_menus": {
+        "has a step of its own": "author_id",
+        "decides no access": "channel_id has_buttons",
+    },
     "automod_rules": {"decides no access": "guild_id creator_id editor_id name trigger_type"},
     "command_permissions": {"decides no access": "application_id command_id"},
 }

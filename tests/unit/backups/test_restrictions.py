@@ -44,6 +44,11 @@ HIDE = (
 )
 DELETE_ROLE = f"DELETE FROM roles WHERE id = {ROLE};"
 RENAME = "UPDATE guilds SET name = 'new'; UPDATE channels SET name = 'new';"
+PASS_ON = f"""
+    UPDATE role_menus SET author_id = {BOB};
+    UPDATE guilds
+    SET greeting_sender_id = {BOB}, auto_role = json_set(auto_role, '$.author_id', {BOB});
+"""
 
 OTHER_GUILD, NEWCOMER = 6, 5
 ADD_GUILD = f"""
@@ -555,6 +560,26 @@ def test_only_a_newer_transfer_can_be_taken_back(restore: Restore, tmp_path: Pat
     transfer = f"INSERT INTO owner_actions VALUES (8, {GUILD}, {ANN}, 1, 0, '[]');"
     restore("", f"DELETE FROM owner_actions; UPDATE guilds SET owner_id = {BOB}; {transfer}")
     assert select(tmp_path / "older", "SELECT user_id FROM owner_actions") == [(ANN,)]
+
+
+@pytest.mark.parametrize(
+    ("change", "authors"),
+    [
+        (PASS_ON, (BOB, BOB, BOB)),
+        (f"{PASS_ON} UPDATE guilds SET greeting_text = 'New';", (BOB, BOB, ANN)),
+        ("", (ANN, ANN, ANN)),
+    ],
+    ids=["passed on", "other greeting", "left paused"],
+)
+def test_automations_follow_a_kept_transfer(
+    restore: Restore, tmp_path: Path, change: str, authors: tuple[int, ...]
+) -> None:
+    restore("", f"UPDATE guilds SET owner_id = {BOB}; {change}")
+    query = (
+        "SELECT m.author_id, auto_role ->> 'author_id', greeting_sender_id"
+        " FROM role_menus m JOIN guilds g ON g.id = m.guild_id"
+    )
+    assert select(tmp_path / "older", query) == [authors]
 
 
 def test_a_bot_keeps_its_new_sponsor(restore: Restore, tmp_path: Path) -> None:
