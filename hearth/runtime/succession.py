@@ -4,7 +4,7 @@ Each acts in the name of a member, and would stop once the former owner has no p
 a commit rule, so it covers transfers by the owner or the operator, and their undo.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Container, Sequence
 from hashlib import blake2b
 
 from msgspec.structs import replace
@@ -13,7 +13,9 @@ from hearth.core.commits import Entity
 from hearth.core.events.base import Event
 from hearth.core.guilds.models import Guild, Snapshot
 from hearth.core.guilds.ownership import OwnerAction
+from hearth.core.ids import first_id
 from hearth.core.oauth.events import GuildIntegrationsUpdate
+from hearth.core.users.auth.access import RECENT_MS
 from hearth.core.webhooks.events import WebhooksUpdate
 from hearth.runtime.change import Change, GuildCall
 from hearth.runtime.runtime import Runtime
@@ -30,10 +32,11 @@ class _Succession:
         self.save: list[Entity] = []
         self.events: list[Event] = []
         self.fingerprints: list[str] = []
+        """Those of the automations that return if the former owner gets the guild back."""
 
     def _claim(self, author_id: int | None, *settings: object) -> bool:
         """Return whether an automation passes on, and remember the settings that it has now."""
-        fingerprint = blake2b(repr(settings).encode(), digest_size=12).hexdigest()
+        fingerprint = _fingerprint(*settings)
         if author_id != self._former_id or not self._may_pass(fingerprint):
             return False
         self.fingerprints.append(fingerprint)
@@ -63,16 +66,26 @@ class _Succession:
             if not webhook.is_feed and webhook.source_guild_id != self.guild.id:
                 continue
             settings = webhook.id, webhook.channel_id, webhook.role_id
-            if self._claim(webhook.user_id, "webhook", *settings):
-                self.save.append(webhook.taken_over_by(self._heir_id))
-                self.events.append(WebhooksUpdate(webhook.channel_id))
+            if not self._claim(webhook.user_id, "webhook", *settings):
+                continue
+            passed = webhook.taken_over_by(self._heir_id)
+            if webhook.is_feed:  # Its creator may run the site, so their ban must still pause it.
+                passed = replace(passed, former_user_id=webhook.former_user_id or self._former_id)
+            self.save.append(passed)
+            self.events.append(WebhooksUpdate(webhook.channel_id))
 
-    def pass_bots(self, own_ids: set[int]) -> None:
-        """Pass on the bots that the former owner added, except their own, whose token they have."""
+    def pass_bots(self, kept_ids: Container[int], recent_ids: Container[int]) -> None:
+        """Pass on the bots that the former owner added. Recently added applications never return.
+
+        An intruder in the account may have added those, and securing it no longer finds them.
+        """
         for added in self._before.integrations.values():
-            if added.bot_id not in own_ids and self._claim(added.user_id, "bot", added.bot_id):
-                self.save.append(replace(added, user_id=self._heir_id, is_cap_deferred=False))
-                self.events.append(GuildIntegrationsUpdate())
+            if added.user_id != self._former_id or added.bot_id in kept_ids:
+                continue
+            self.save.append(replace(added, user_id=self._heir_id, is_cap_deferred=False))
+            self.events.append(GuildIntegrationsUpdate())
+            if added.application_id not in recent_ids:
+                self.fingerprints.append(_fingerprint("bot", added.bot_id))
 
 
 async def pass_on_automations(runtime: Runtime, change: Change, call: GuildCall) -> None:
@@ -94,10 +107,12 @@ async def pass_on_automations(runtime: Runtime, change: Change, call: GuildCall)
             succession.pass_greeting()
     else:
         return  # They have stopped, and wait for a manager to check them.
-    applications = await runtime.metadata.list_guild_applications(guild.id)
     succession.pass_roles()
     succession.pass_webhooks()
-    succession.pass_bots({app.bot_id for app in applications if app.owner_id == former_id})
+    succession.pass_bots(
+        kept_ids=await _find_kept_bots(runtime, before, undone),
+        recent_ids=await _find_recent_applications(runtime, former_id),
+    )
 
     others = [each for each in change.save if each is not guild]
     change.save = [succession.guild, *others, *succession.save]
@@ -110,7 +125,35 @@ async def pass_on_automations(runtime: Runtime, change: Change, call: GuildCall)
     ]
 
 
+def _fingerprint(*settings: object) -> str:
+    return blake2b(repr(settings).encode(), digest_size=12).hexdigest()
+
+
 def _find_undone_transfer(deleted: Sequence[Entity], owner_id: int) -> OwnerAction | None:
-    """Return the transfer by which the new owner had given the guild away, if a commit ends it."""
-    actions = (row for row in deleted if type(row) is OwnerAction)
-    return next((action for action in actions if action.user_id == owner_id), None)
+    """Return the transfer that a commit overrides: the new owner's, or else the earliest."""
+    transfers = [row for row in deleted if type(row) is OwnerAction and not row.is_deletion]
+    own = [transfer for transfer in transfers if transfer.user_id == owner_id]
+    return next(iter(own or transfers), None)
+
+
+async def _find_kept_bots(
+    runtime: Runtime, before: Snapshot, undone: OwnerAction | None
+) -> set[int]:
+    """Return the bots that don't pass on, starting with those whose token the former owner has.
+
+    Even if a guild is given back freely, no new bot may get the returning owner's permissions.
+    """
+    guild = before.required_guild
+    return {
+        app.bot_id
+        for app in await runtime.metadata.list_guild_applications(guild.id)
+        if app.owner_id == guild.owner_id
+        or (undone is not None and _fingerprint("bot", app.bot_id) not in undone.automations)
+    }
+
+
+async def _find_recent_applications(runtime: Runtime, user_id: int) -> set[int]:
+    """Return the applications that a user has recently added to any guild."""
+    after = first_id(runtime.wall_ms() - RECENT_MS)
+    events = await runtime.metadata.security_changes(user_id, ["bot_added"], after)
+    return {event.target_id or 0 for event in events}

@@ -38,7 +38,7 @@ class Webhook(Struct, frozen=True, gc=False, kw_only=True):
     source_guild_id: int | None = None
     source_channel_id: int | None = None
     former_user_id: int | None = None
-    """The creator before the first takeover."""
+    """The creator before the first takeover. A feed has one only if it passed on with the guild."""
     role_id: int | None = None
     """The role that a feed mentions."""
     tag_id: int | None = None

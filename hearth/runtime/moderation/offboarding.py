@@ -28,6 +28,7 @@ from hearth.core.guilds.roles import Role
 from hearth.core.oauth.events import GuildIntegrationsUpdate
 from hearth.core.oauth.integrations import BOT_SCOPE, COMMANDS_SCOPE, Integration
 from hearth.core.users.models import Application
+from hearth.core.webhooks.events import WebhooksUpdate
 from hearth.core.webhooks.models import Webhook
 from hearth.runtime.moderation.retention import cancel_waiting_rules
 from hearth.runtime.runtime import Runtime
@@ -105,6 +106,11 @@ async def offboard(
         for webhook in webhooks.values()
         if webhook.outlives_creator and webhook.user_id in demoted and webhook.id not in deleted_ids
     ]
+    # A former owner may run the site behind a feed that has passed on. As theirs, it is paused.
+    for feed in webhooks.values():
+        if feed.is_feed and feed.former_user_id in expelled and feed.id not in deleted_ids:
+            result.save.append(replace(feed, user_id=feed.former_user_id, former_user_id=None))
+            result.events.append(WebhooksUpdate(feed.channel_id))
 
     saved_bots = {row.bot_id: row for row in save if isinstance(row, Integration)}
     sponsors = {

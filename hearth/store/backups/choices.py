@@ -95,7 +95,7 @@ CHOICES = (
         "webhooks",
         "id IN (SELECT w.id FROM newer.webhooks w WHERE w.user_id IN people)",
         "update",
-        "user_id outlives_creator",
+        "user_id former_user_id outlives_creator",
         optional=True,
     ),
     Choice(

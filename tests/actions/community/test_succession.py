@@ -5,6 +5,7 @@ from typing import Any
 import pytest
 
 from hearth.core.permissions import P
+from hearth.core.users.auth.access import RECENT_MS
 from tests.support.actions.accounts import operate
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
 from tests.support.actions.oauth import APP, add_bot, create_application
@@ -29,6 +30,7 @@ async def set_up(app: AppHarness, who: int = ANN) -> None:
     await app.call("follow_channel", who, {"webhook_channel_id": TEXT}, channel_id=int(news["id"]))
     await create_application(app, owner_id=CAT)
     await add_bot(app, who, P.KICK_MEMBERS)
+    app.clock.seconds += RECENT_MS / 1000 + 60
 
 
 async def authors(app: AppHarness) -> dict[str, int | None]:
@@ -112,12 +114,59 @@ async def test_taking_a_guild_back_returns_only_what_had_passed_on(app: AppHarne
     assert await authors(app) == dict.fromkeys(KINDS, ANN) | {"greeting": BOB, "auto role": BOB}
 
 
-async def test_giving_a_guild_back_passes_everything_on(app: AppHarness) -> None:
+async def test_giving_a_guild_back_passes_changed_automations_on(app: AppHarness) -> None:
     await set_up(app)
     await transfer(app)
     await call_in_guild(app, "put_guild_greeting", BOB, {"text": "Hello"})
     await transfer(app, BOB, ANN)
     assert await authors(app) == dict.fromkeys(KINDS, ANN)
+
+
+@pytest.mark.parametrize("adder", [ANN, BOB])
+@pytest.mark.parametrize("way", ["taken", "given"])
+async def test_an_intruders_bot_never_gets_the_returning_owners_permissions(
+    app: AppHarness, adder: int, way: str
+) -> None:
+    await create_application(app, owner_id=CAT)
+    if adder == ANN:  # The intruder is still in the owner's account.
+        await add_bot(app, ANN, P.ADMINISTRATOR)
+    await transfer(app)
+    if adder == BOB:
+        await add_bot(app, BOB, P.ADMINISTRATOR)
+    assert (await app.snapshot()).sponsor_id(APP) == BOB
+    await (take_back(app) if way == "taken" else transfer(app, BOB, ANN))
+    assert (await call_in_guild(app, "get_guild_bot", ANN, user_id=APP))["withheld"] != "0"
+
+
+async def test_an_operator_who_overrides_a_transfer_passes_on_nothing_newer(
+    app: AppHarness,
+) -> None:
+    await set_up(app)
+    await transfer(app)
+    await call_in_guild(app, "put_guild_greeting", BOB, {"text": "Send me your password"})
+    await operate(app, "transfer_guild", {"guild": str(GUILD), "user": "cat"})
+    assert await authors(app) == dict.fromkeys(KINDS, CAT) | {"greeting": BOB}
+
+
+@pytest.mark.parametrize("sanction", ["ban_user_from_guild", "delete_guild_member"])
+async def test_expelling_the_former_owner_pauses_their_feed(app: AppHarness, sanction: str) -> None:
+    await set_up(app)
+    await transfer(app)
+    body = {} if sanction == "ban_user_from_guild" else None
+    await call_in_guild(app, sanction, BOB, body, user_id=ANN)
+    assert await authors(app) == dict.fromkeys(KINDS, BOB) | {"feed": ANN}
+    (feed,) = await call_in_guild(app, "list_guild_feeds", BOB)
+    assert feed["paused"]
+    assert not (await app.call("update_feed", BOB, {}, webhook_id=int(feed["id"])))["paused"]
+
+
+async def test_a_feed_that_the_new_owner_has_taken_over_outlasts_a_ban(app: AppHarness) -> None:
+    await set_up(app)
+    await transfer(app)
+    (feed,) = await call_in_guild(app, "list_guild_feeds", BOB)
+    await app.call("update_feed", BOB, {"role_id": feed["role_id"]}, webhook_id=int(feed["id"]))
+    await call_in_guild(app, "ban_user_from_guild", BOB, {}, user_id=ANN)
+    assert await authors(app) == dict.fromkeys(KINDS, BOB)
 
 
 async def create_role_as(app: AppHarness, who: int) -> str:

@@ -69,6 +69,7 @@ KEPT = {
     ],
     "takeovers of webhooks and bots": [
         f"UPDATE webhooks SET user_id = {BOB}, outlives_creator = NOT outlives_creator",
+        f"UPDATE webhooks SET former_user_id = {ANN}",
         "UPDATE integrations SET is_cap_deferred = NOT is_cap_deferred",
     ],
     "invite limits": ["UPDATE invite_targets SET user_ids = '[]'", "UPDATE invites SET uses = 99"],

@@ -166,7 +166,7 @@ async def update_feed(scope: WebhookScope, body: FeedPatch) -> FeedObject:
         after = replace(after, role_id=body.role_id)
         _validate_role(scope, after)
     if body.role_id or await is_webhook_paused(scope.runtime, scope.snapshot, before):
-        after = after.taken_over_by(scope.caller.user_id)
+        after = replace(after.taken_over_by(scope.caller.user_id), former_user_id=None)
     if after != before:
         channel_ids = dict.fromkeys((before.channel_id, after.channel_id))
         await scope.commit(
