@@ -178,7 +178,9 @@ async def test_messages_can_be_answered_edited_pinned_and_deleted(
     await expect(ann.page.get_by_role("button", name="👍, 2 reactions")).to_be_visible()
     await ann.page.locator("article").first.focus()
     await keys.press("p")
-    await expect(bob.page.get_by_text("ann pinned a message.")).to_be_visible()
+    await expect(
+        bob.page.get_by_role("article").get_by_text("ann pinned a message.")
+    ).to_be_visible()
     await ann.page.get_by_role("button", name="Pinned messages").click()
     pins = ann.page.get_by_role("complementary", name="Pinned messages")
     await expect(pins.get_by_text("first")).to_be_visible()
@@ -264,10 +266,10 @@ async def test_members_change_the_name_and_image_of_a_group(
         await expect(place).to_have_attribute("src", icon)
     await expect(other.get_by_role("main").locator("header img")).to_have_count(2)
     await expect(
-        other.get_by_role("main").get_by_text("ann changed the group icon.")
+        other.get_by_role("article").get_by_text("ann changed the group icon.")
     ).to_be_visible()
     await expect(
-        other.get_by_role("main").get_by_text("ann renamed the group to “The den”.")
+        other.get_by_role("article").get_by_text("ann renamed the group to “The den”.")
     ).to_be_visible()
     # Bob removes the image, and leaves.
     await other.get_by_role("button", name="Group settings").click()
@@ -277,7 +279,7 @@ async def test_members_change_the_name_and_image_of_a_group(
     await expect(other.get_by_role("heading", name="Leave The den?")).to_be_visible()
     await other.get_by_role("button", name="Leave group").click()
     await expect(listed.get_by_role("link", name="The den")).to_have_count(0)
-    await expect(page.get_by_role("main").get_by_text("bob left.")).to_be_visible()
+    await expect(page.get_by_role("article").get_by_text("bob left.")).to_be_visible()
     assert readers[0].faults == readers[1].faults == []
 
 

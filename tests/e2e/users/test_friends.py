@@ -124,7 +124,7 @@ async def test_friends_have_notes_and_nicknames_and_join_groups(
     await page.get_by_role("checkbox", name="dan").check()
     await eye.look(page, "add people")
     await page.get_by_role("dialog").get_by_role("button", name="Add people").click()
-    await expect(page.get_by_role("main").get_by_text("ann added dan.")).to_be_visible()
+    await expect(page.get_by_role("article").get_by_text("ann added dan.")).to_be_visible()
     await page.get_by_role("button", name="Group settings").click()
     await page.get_by_role("button", name="Remove cat").click()
     await page.get_by_role("button", name="Remove", exact=True).click()
