@@ -386,6 +386,10 @@ async def test_a_call_rings_until_it_is_answered(
     await ann.page.get_by_role("button", name="Call again").click()
     answer = ring.get_by_role("button", name="Answer")
     await expect(answer).to_be_visible()
+    # A reload places the call again.
+    await ann.page.reload()
+    await ann.is_in()
+    await expect(answer).to_be_visible()
     # The card stays usable in the settings, and over a dialog.
     await bob.page.keyboard.press("Control+,")
     await bob.page.keyboard.press("Control+/")
@@ -411,3 +415,8 @@ async def test_a_call_rings_until_it_is_answered(
     await ann.page.get_by_role("button", name="Disconnect").last.click()
     await bob.hears()
     assert ann.faults == bob.faults == []
+    # A refused call doesn't blame the voice server.
+    ann_id = (await clients("ann").get("/users/@me")).body["id"]
+    await clients("bob").put(f"/users/@me/relationships/{ann_id}", {"type": 2})
+    await ann.page.get_by_role("button", name="Call", exact=True).click()
+    await expect(ann.page.locator("[data-note=failure]")).to_contain_text("Couldn't place the call")
