@@ -1,6 +1,6 @@
 """The events that each gateway session must get after a commit, computed in the simplest way."""
 
-from collections.abc import Container, Iterator
+from collections.abc import Container, Iterable, Iterator
 from typing import Any
 
 import msgspec
@@ -145,7 +145,10 @@ class EventOracle:
         """Process a commit before the hub does."""
         for session in self.gateway.sessions.values():
             received = self.expected.setdefault(session, [])
+            is_in_guild = home is not None and home.id in session.guilds
             for event in commit.events:
+                if is_in_guild and event.name == "USER_CASES_UPDATE":
+                    continue  # It has its place among the guild's events.
                 if (
                     event.to == "user"
                     and event.user_id == session.user_id
@@ -156,7 +159,7 @@ class EventOracle:
                     )
                 elif home is not None and self.may_in_private(home, session, event):
                     received.append((event.name, as_json(event.data(home))))
-            if home is not None and home.id in session.guilds:
+            if home is not None and is_in_guild:
                 received += self.of_guild(home, session, commit)
         if home is not None and home.snapshot is not None and home.snapshot.guild is not None:
             self.watch(home)
@@ -188,6 +191,7 @@ class EventOracle:
         if user_id not in snapshot.members:
             if session.intents & Intent.GUILDS:
                 yield "GUILD_DELETE", {"id": str(home.id), **_removal(session, commit)}
+            yield from _notices(session, commit.events)
             return
         if snapshot.is_stranded(user_id):
             if session.intents & Intent.GUILDS:
@@ -202,6 +206,7 @@ class EventOracle:
             yield from self.of_gained(home, session, sorted(sees - saw))
             yield from self.of_kept(home, session, sorted(sees & saw))
         for event in commit.events:
+            yield from _notices(session, [event])
             yield from self.of_event(home, session, sees, event)
         moved = [e for e in commit.events if e.name in ("GUILD_MEMBER_ADD", "GUILD_MEMBER_REMOVE")]
         if session.is_user and any(home.user(item.user_id).bot for item in moved):
@@ -288,6 +293,14 @@ class EventOracle:
         if event.name == "PRESENCE_UPDATE" and not session.is_user:
             return about != session.user_id
         return True
+
+
+def _notices(session: Session, events: Iterable[Event]) -> ExpectedEvents:
+    """Return those of a guild's events that tell a session's user of a moderation notice."""
+    for event in events:
+        is_own = event.name == "USER_CASES_UPDATE" and event.user_id == session.user_id
+        if is_own and session.intents & event.intent:
+            yield event.name, {}
 
 
 def _removal(session: Session, commit: Commit) -> dict[str, object]:
