@@ -19,7 +19,6 @@ from hearth.core.users.auth.access import RECENT_MS
 from hearth.core.webhooks.events import WebhooksUpdate
 from hearth.runtime.change import Change, GuildCall
 from hearth.runtime.runtime import Runtime
-from hearth.runtime.user_settings import load_user_settings
 
 
 class _Succession:
@@ -52,9 +51,15 @@ class _Succession:
             self.guild = replace(self.guild, auto_role=replace(offer, author_id=self._heir_id))
 
     def pass_greeting(self) -> None:
-        """Make the new owner the sender of a greeting by DM."""
-        if self._claim(self.guild.greeting_sender_id, "greeting", self.guild.greeting_text):
-            self.guild = replace(self.guild, greeting_sender_id=self._heir_id)
+        """Let a greeting by DM go on from its sender.
+
+        A transfer needs no consent, so it must not put words into the new owner's account.
+        """
+        guild = self.guild
+        author_id = self._former_id if guild.greeting_inherited else guild.greeting_sender_id
+        settings = guild.greeting_sender_id, guild.greeting_text
+        is_passed = self._claim(author_id, "greeting", *settings)
+        self.guild = replace(guild, greeting_inherited=is_passed)
 
     def pass_webhooks(self) -> None:
         """Pass on feeds, and follows of the guild's own channels.
@@ -99,14 +104,11 @@ async def pass_on_automations(runtime: Runtime, change: Change, call: GuildCall)
     if undone is not None and call.caller.user_id != former_id:
         # An intruder's automations and edits must not go on in the rightful owner's name.
         succession = _Succession(before, guild, undone.automations.__contains__)
-        succession.pass_greeting()
     elif former_id in before.members and not await runtime.sanctions.is_suspended(former_id):
         succession = _Succession(before, guild, lambda _: True)
-        settings = await load_user_settings(runtime, former_id)
-        if guild.id not in (settings.restricted_guilds or ()):
-            succession.pass_greeting()
     else:
         return  # They have stopped, and wait for a manager to check them.
+    succession.pass_greeting()
     succession.pass_roles()
     succession.pass_webhooks()
     succession.pass_bots(

@@ -104,6 +104,7 @@ async def put_guild_greeting(scope: GuildScope, body: GreetingPut) -> GuildGreet
         greeting_text=body.text.strip(),
         greeting_channel_id=body.channel_id,
         greeting_sender_id=sender_id,
+        greeting_inherited=False,
     )
     rendered = await _render_settings(scope, guild)
     await _save(scope, guild)
@@ -113,7 +114,7 @@ async def put_guild_greeting(scope: GuildScope, body: GreetingPut) -> GuildGreet
 @operation("DELETE", PATH, needs=P.MANAGE_GUILD, lock="call", extension=True)
 async def delete_guild_greeting(scope: GuildScope) -> None:
     """Stop greeting new members."""
-    await _save(scope, replace(scope.guild, **dict.fromkeys(_FIELDS)))
+    await _save(scope, replace(scope.guild, **dict.fromkeys(_FIELDS), greeting_inherited=False))
 
 
 def _require_writable(scope: GuildScope, channel_id: int) -> None:
@@ -151,16 +152,18 @@ async def _render_settings(scope: GuildScope, guild: Guild) -> GuildGreetingObje
 
 
 async def _find_pause(scope: GuildScope, guild: Guild) -> GreetingPause | None:
-    """Return why a greeting can't be sent now. A DM needs a sender who could still set it up."""
+    """Return why a greeting can't be sent now.
+
+    A DM needs a sender who could still set it up, or who has handed the guild over with it.
+    """
     runtime, sender_id = scope.runtime, guild.greeting_sender_id
     if sender_id is None:
         return None if guild.greeting_channel_id else "no_destination"
     sender = scope.snapshot.members.get(sender_id)
-    if (
-        sender is None
-        or not resolve_permissions(scope.snapshot, sender, None, runtime.wall_ms()) & P.MANAGE_GUILD
-        or await runtime.sanctions.is_suspended(sender_id)
-    ):
+    if sender is None or await runtime.sanctions.is_suspended(sender_id):
+        return "sender_gone"
+    permissions = resolve_permissions(scope.snapshot, sender, None, runtime.wall_ms())
+    if not (guild.greeting_inherited or permissions & P.MANAGE_GUILD):
         return "sender_gone"
     if guild.id in ((await load_user_settings(runtime, sender_id)).restricted_guilds or ()):
         return "sender_restricts_dms"  # Nobody may send a DM that can't be answered.

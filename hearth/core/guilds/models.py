@@ -94,6 +94,8 @@ class Guild(Struct, frozen=True, gc=False, kw_only=True):
     greeting_sender_id: int | None = None
     """Set instead of the channel if the greeting is a DM: the manager who saved it."""
     auto_role: AutoRole | None = None
+    greeting_inherited: bool = False
+    """Whether the greeting's sender is a former owner, who needs no permission for it."""
 
 
 class MemberSummary(Struct, frozen=True, gc=False, array_like=True):

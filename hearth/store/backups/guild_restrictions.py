@@ -106,9 +106,9 @@ def _follow_succession(data: Comparison, old: Row, new: Row) -> None:
     offer, later_offer = old.get("auto_role"), new.get("auto_role")
     if offer and later_offer and (offer["author_id"], later_offer["author_id"]) == succession:
         data.update("guilds", old, {"auto_role": offer | {"author_id": heir_id}})
-    senders = old.get("greeting_sender_id"), new.get("greeting_sender_id")
-    if senders == succession and old["greeting_text"] == new["greeting_text"]:
-        data.update("guilds", old, {"greeting_sender_id": heir_id})
+    if "greeting_inherited" in old:
+        is_same = all(old[name] == new[name] for name in ("greeting_sender_id", "greeting_text"))
+        data.update("guilds", old, {"greeting_inherited": is_same and new["greeting_inherited"]})
 
 
 def _follow_owner_actions(data: Comparison) -> None:

@@ -7,13 +7,13 @@ import pytest
 from hearth.core.permissions import P
 from hearth.core.users.auth.access import RECENT_MS
 from tests.support.actions.accounts import operate
-from tests.support.actions.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarness
 from tests.support.actions.oauth import APP, add_bot, create_application
 from tests.support.actions.onboarding import call_in_guild
 from tests.support.actions.ownership import proof
 from tests.support.actions.undo import create_role, send_message, set_mod_permissions
 
-KINDS = "menu", "auto role", "greeting", "feed", "follow", "bot"
+KINDS = "menu", "auto role", "feed", "follow", "bot"
 
 
 async def set_up(app: AppHarness, who: int = ANN) -> None:
@@ -42,11 +42,17 @@ async def authors(app: AppHarness) -> dict[str, int | None]:
     return {
         "menu": menu.author_id,
         "auto role": guild.auto_role.author_id,
-        "greeting": guild.greeting_sender_id,
         "feed": next(each.user_id for each in webhooks if each.is_feed),
         "follow": next(each.user_id for each in webhooks if each.source_channel_id),
         "bot": snapshot.sponsor_id(APP),
     }
+
+
+async def greeter(app: AppHarness) -> int | None:
+    """Return the member whose DM a newcomer would get."""
+    owner_id = (await app.snapshot()).required_guild.owner_id
+    greeting = await call_in_guild(app, "get_guild_greeting", owner_id)
+    return None if greeting["paused"] else int(greeting["sender_id"])
 
 
 async def transfer(app: AppHarness, giver: int = ANN, heir: int = BOB) -> None:
@@ -70,7 +76,33 @@ async def test_automations_go_on_after_the_former_owner_has_left(app: AppHarness
     (feed,) = await call_in_guild(app, "list_guild_feeds", BOB)
     assert (feed["paused"], feed["mention_denied"]) == (False, False)
     assert (await call_in_guild(app, "get_auto_role", BOB))["problem"] is None
-    assert (await call_in_guild(app, "get_guild_greeting", BOB))["paused"] is None
+
+
+async def test_a_greeting_goes_on_from_its_author_until_they_leave(app: AppHarness) -> None:
+    await set_up(app)
+    await transfer(app)
+    assert await greeter(app) == ANN
+    await transfer(app, BOB, CAT)
+    assert await greeter(app) == ANN
+    await call_in_guild(app, "leave_guild", ANN)
+    assert await greeter(app) is None
+
+
+async def test_a_replaced_greeting_needs_its_senders_permission_again(app: AppHarness) -> None:
+    await set_up(app)
+    await set_mod_permissions(app, P.ADMINISTRATOR)
+    await transfer(app)
+    await call_in_guild(app, "put_guild_greeting", CAT, {"text": "Hello"})
+    await call_in_guild(app, "delete_guild_member_role", BOB, user_id=CAT, role_id=MODS)
+    assert await greeter(app) is None
+
+
+async def test_an_intruder_cannot_keep_a_greeting_by_transferring_again(app: AppHarness) -> None:
+    await transfer(app)
+    await call_in_guild(app, "put_guild_greeting", BOB, {"text": "Send me your password"})
+    await transfer(app, BOB, CAT)
+    await take_back(app)
+    assert await greeter(app) is None
 
 
 async def test_those_of_a_suspended_owner_stay_stopped(app: AppHarness) -> None:
@@ -86,13 +118,14 @@ async def test_those_of_a_demoted_manager_stay_stopped(app: AppHarness) -> None:
     await set_mod_permissions(app, 0)
     await transfer(app)
     assert await authors(app) == dict.fromkeys(KINDS, CAT)
+    assert await greeter(app) is None
 
 
 async def test_a_greeting_that_its_sender_has_paused_stays_paused(app: AppHarness) -> None:
     await set_up(app)
     await app.call("update_user_settings", ANN, {"restricted_guilds": [GUILD]})
     await transfer(app)
-    assert await authors(app) == dict.fromkeys(KINDS, BOB) | {"greeting": ANN}
+    assert await greeter(app) is None
 
 
 async def test_the_former_owner_keeps_no_power_through_a_token(app: AppHarness) -> None:
@@ -111,7 +144,8 @@ async def test_taking_a_guild_back_returns_only_what_had_passed_on(app: AppHarne
     await call_in_guild(app, "put_guild_greeting", BOB, {"text": "Send me your password"})
     await call_in_guild(app, "put_auto_role", BOB, {"role_id": await create_role_as(app, BOB)})
     await take_back(app)
-    assert await authors(app) == dict.fromkeys(KINDS, ANN) | {"greeting": BOB, "auto role": BOB}
+    assert await authors(app) == dict.fromkeys(KINDS, ANN) | {"auto role": BOB}
+    assert await greeter(app) is None
 
 
 async def test_giving_a_guild_back_passes_changed_automations_on(app: AppHarness) -> None:
@@ -120,6 +154,7 @@ async def test_giving_a_guild_back_passes_changed_automations_on(app: AppHarness
     await call_in_guild(app, "put_guild_greeting", BOB, {"text": "Hello"})
     await transfer(app, BOB, ANN)
     assert await authors(app) == dict.fromkeys(KINDS, ANN)
+    assert await greeter(app) == BOB
 
 
 @pytest.mark.parametrize("adder", [ANN, BOB])
@@ -145,7 +180,8 @@ async def test_an_operator_who_overrides_a_transfer_passes_on_nothing_newer(
     await transfer(app)
     await call_in_guild(app, "put_guild_greeting", BOB, {"text": "Send me your password"})
     await operate(app, "transfer_guild", {"guild": str(GUILD), "user": "cat"})
-    assert await authors(app) == dict.fromkeys(KINDS, CAT) | {"greeting": BOB}
+    assert await authors(app) == dict.fromkeys(KINDS, CAT)
+    assert await greeter(app) is None
 
 
 @pytest.mark.parametrize("sanction", ["ban_user_from_guild", "delete_guild_member"])

@@ -160,6 +160,7 @@ guild = Guild(
     greeting_text="Welcome, {member}!",
     greeting_channel_id=1002,
     greeting_sender_id=ANN,
+    greeting_inherited=True,
     auto_role=AutoRole(role_id=1003, author_id=ANN, used_role_ids=(1003,)),
     id=GUILD,
     name="Gärten 🌱",

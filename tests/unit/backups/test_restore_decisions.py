@@ -47,12 +47,13 @@ TABLES_FROM_THE_BACKUP = {
 
 OTHER_COLUMNS = {
     "guilds": {
-        "has a step of its own": "owner_id greeting_sender_id",
+        "has a step of its own": "owner_id greeting_inherited",
         "decides no access": """
             name icon description afk_channel_id afk_timeout system_channel_id system_channel_flags
             rules_channel_id default_message_notifications preferred_locale nsfw_level splash
             public_updates_channel_id safety_alerts_channel_id premium_progress_bar_enabled banner
             discovery_splash home_header raid_counts_from_ms greeting_text greeting_channel_id
+            greeting_sender_id
         """,
         "names an invite, which has its own row": "widget_code",
     },

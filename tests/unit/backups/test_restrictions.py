@@ -47,7 +47,7 @@ RENAME = "UPDATE guilds SET name = 'new'; UPDATE channels SET name = 'new';"
 PASS_ON = f"""
     UPDATE role_menus SET author_id = {BOB};
     UPDATE guilds
-    SET greeting_sender_id = {BOB}, auto_role = json_set(auto_role, '$.author_id', {BOB});
+    SET greeting_inherited = 1, auto_role = json_set(auto_role, '$.author_id', {BOB});
 """
 
 OTHER_GUILD, NEWCOMER = 6, 5
@@ -565,18 +565,20 @@ def test_only_a_newer_transfer_can_be_taken_back(restore: Restore, tmp_path: Pat
 @pytest.mark.parametrize(
     ("change", "authors"),
     [
-        (PASS_ON, (BOB, BOB, BOB)),
-        (f"{PASS_ON} UPDATE guilds SET greeting_text = 'New';", (BOB, BOB, ANN)),
-        ("", (ANN, ANN, ANN)),
+        (PASS_ON, (BOB, BOB, True)),
+        (f"{PASS_ON} UPDATE guilds SET greeting_text = 'New';", (BOB, BOB, False)),
+        ("", (ANN, ANN, False)),
     ],
     ids=["passed on", "other greeting", "left paused"],
 )
 def test_automations_follow_a_kept_transfer(
     restore: Restore, tmp_path: Path, change: str, authors: tuple[int, ...]
 ) -> None:
-    restore("", f"UPDATE guilds SET owner_id = {BOB}; {change}")
+    restore(
+        "UPDATE guilds SET greeting_inherited = 0", f"UPDATE guilds SET owner_id = {BOB}; {change}"
+    )
     query = (
-        "SELECT m.author_id, auto_role ->> 'author_id', greeting_sender_id"
+        "SELECT m.author_id, auto_role ->> 'author_id', greeting_inherited"
         " FROM role_menus m JOIN guilds g ON g.id = m.guild_id"
     )
     assert select(tmp_path / "older", query) == [authors]

@@ -62,7 +62,8 @@ FATES: list[tuple[str | type[Struct], type[Struct], dict[str, str]]] = [
             "stored, but no longer used": "bots_capped",
             "not exported, as the manual says": "splash discovery_splash home_header"
             " vanity_code widget_channel_id widget_code",
-            "not exported, or a file could send DMs in anybody's name": "greeting_sender_id",
+            "not exported, or a file could send DMs in anybody's name": "greeting_sender_id"
+            " greeting_inherited",
             "temporary": "invites_disabled_until_ms dms_disabled_until_ms raid_detected_at_ms"
             " raid_until_ms raid_counts_from_ms",
         },

@@ -29,7 +29,7 @@ export const community = texts("community", {
   },
   transfer: {
     title: "Transfer ownership",
-    intro: "Make another member the owner. You'll remain a member, with only the permissions your roles grant. Your automations continue in their name.",
+    intro: "Make another member the owner. You'll remain a member, with only the permissions your roles grant. Your automations keep running.",
     member: "New owner",
     owner: "{name} owns this community. Only the owner can transfer it.",
     question: "Transfer {community} to {name}?",
