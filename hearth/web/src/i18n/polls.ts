@@ -29,6 +29,7 @@ export const polls = texts("polls", {
     duration: "Duration",
     multiple: "Allow multiple answers",
     post: "Post poll",
+    duplicate: "Two answers are the same. Change or remove one of them.",
   },
   emoji: { choose: "Choose an emoji for {name}", remove: "Remove emoji from {name}" },
 });

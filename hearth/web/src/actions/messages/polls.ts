@@ -2,6 +2,7 @@
 import { request } from "../../api/client.ts";
 import { myAnswers } from "../../core/messages/polls.ts";
 import type { Emoji, Id, Message, User } from "../../core/api/types.ts";
+import { polls } from "../../i18n/polls.ts";
 import { apply } from "../../store/index.ts";
 import { messages, voteAtOnce } from "../../store/messages/messages.ts";
 import { learn } from "../../store/users/users.ts";
@@ -18,9 +19,14 @@ export interface PollForm {
 
 const path = (message: Message) => `/channels/${message.channel_id}/polls/${message.id}`;
 const turn = inTurn();
+/** For each poll with votes on their way: the latest vote, and the answers that the server last accepted. */
+const voting = new Map<Id, { latest: number[]; accepted: number[] }>();
 
 /** Post a poll. */
 export async function createPoll(channelId: Id, form: PollForm, consent: boolean): Promise<void> {
+  const labels = new Set(form.answers.map(({ text, emoji }) => JSON.stringify([text.trim(), emoji?.id ?? emoji?.name])));
+  // A poll can't be edited, and equal answers would split their votes.
+  if (labels.size < form.answers.length) throw new Error(polls.form.duplicate);
   const answers = form.answers.map((poll_media) => ({ poll_media }));
   const poll = { question: { text: form.question }, answers, duration: form.hours, allow_multiselect: form.multiple };
   apply("MESSAGE_CREATE", await postMessage(channelId, { poll, archive_consent: consent }));
@@ -28,13 +34,18 @@ export async function createPoll(channelId: Id, form: PollForm, consent: boolean
 
 /** Replace the person's votes. They show at once, and are undone if the server refuses. */
 export async function vote(message: Message, answerIds: number[]): Promise<void> {
-  const before = myAnswers(messages[message.id]?.poll);
+  const state = voting.get(message.id) ?? { latest: answerIds, accepted: myAnswers(messages[message.id]?.poll) };
+  state.latest = answerIds;
+  voting.set(message.id, state);
   voteAtOnce(message.id, answerIds);
   try {
     await turn(() => requestDurably("PUT", `${path(message)}/answers/@me`, { body: { answer_ids: answerIds } }));
+    state.accepted = answerIds;
   } catch (error) {
-    voteAtOnce(message.id, before);
+    if (state.latest === answerIds) voteAtOnce(message.id, state.accepted);
     throw error;
+  } finally {
+    if (state.latest === answerIds) voting.delete(message.id);
   }
 }
 
