@@ -259,7 +259,14 @@ export async function prepare(isInstalled = false): Promise<void> {
     });
   });
   document.addEventListener("visibilitychange", () => document.visibilityState === "hidden" && void save());
-  addStore({ reducers: { READY: () => void renew() } });
+  addStore({
+    reducers: {
+      READY: () => void renew(),
+      // Otherwise the next start would report these as lost while the person was away.
+      GUILD_DELETE: () => void save(),
+      CHANNEL_DELETE: (channel: Channel) => void (channel.type === ChannelType.GROUP_DM && save()),
+    },
+  });
   await renewed;
 }
 
