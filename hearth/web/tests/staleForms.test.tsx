@@ -11,13 +11,14 @@ import { changeSound } from "../src/actions/voice/soundboard.ts";
 import type { RoleMenuObject } from "../src/core/api/schema.ts";
 import type { RuleForm } from "../src/core/moderation/automod.ts";
 import { RoleMenuDialog, toExisting } from "../src/parts/community/roles/RoleMenuDialog.tsx";
+import { EditChannel } from "../src/parts/guilds/channels/EditChannel.tsx";
 import { InvitePeople } from "../src/parts/guilds/InvitePeople.tsx";
 import { Measures } from "../src/parts/moderation/reports/Measures.tsx";
 import { RetentionEditor } from "../src/parts/moderation/retention/RetentionEditor.tsx";
 import { Editor } from "../src/views/community/welcome/Editor.tsx";
 import Vanity from "../src/views/community/welcome/Vanity.tsx";
 import Emojis from "../src/views/messages/Emojis.tsx";
-import { ann, GUILD, logIn, M1, message, receive, TEXT } from "./support/session.ts";
+import { ann, channel, FORUM, GUILD, logIn, M1, message, receive, TEXT } from "./support/session.ts";
 
 /** The response to every GET, and the bodies of all other requests. */
 let stored: unknown;
@@ -88,6 +89,42 @@ test("a message that was just sent doesn't count as canceled, nor a restored del
   vi.stubGlobal("fetch", () => Promise.resolve(Response.json({ code: 10008 }, { status: 404 })));
   await expect(unschedule({ id: M1 } as Parameters<typeof unschedule>[0])).rejects.toMatchObject({ status: 404 });
   await expect(eraseAction(GUILD, M1)).rejects.toMatchObject({ status: 404 });
+});
+
+test("an editor's draft keeps a row that somebody else added while its page was closed", async () => {
+  let settings = { rows: [{ id: "1", title: "Clay" }] };
+  const open = () =>
+    render(() => (
+      <Editor
+        name="rows"
+        title=""
+        intro=""
+        load={() => Promise.resolve(settings)}
+        save={(next) => Promise.resolve((settings = next))}
+        preview={() => null}
+      >
+        {(draft) => <input onInput={(event) => draft.rows.splice(0, 1, { id: "1", title: event.currentTarget.value })} />}
+      </Editor>
+    ));
+  open();
+  type(await screen.findByRole("textbox"), "Kiln");
+  cleanup();
+  settings = { rows: [...settings.rows, { id: "2", title: "Glaze" }] };
+  open();
+  fireEvent.click(await button(/^Save/));
+  await expect.poll(() => settings.rows.map((row) => row.title)).toEqual(["Kiln", "Glaze"]);
+});
+
+test.each(["Posts", "Overview"])("Save under %s sends an edited tag, and keeps somebody else's", async (tab) => {
+  const setTags = (available_tags: object[]) => receive("CHANNEL_UPDATE", channel(FORUM, { type: 15, available_tags }));
+  const added = { id: "2", name: "Wheel", moderated: false };
+  setTags([{ id: "1", name: "Kiln", moderated: false }]);
+  render(() => <EditChannel channelId={FORUM} tab="threads" onClose={() => {}} />);
+  type(await screen.findByLabelText("Tag 1 name"), "Oven");
+  setTags([{ id: "1", name: "Kiln", moderated: true }, added]);
+  fireEvent.click(screen.getByRole("radio", { name: tab, hidden: true }));
+  fireEvent.click(await button("Save"));
+  await expect.poll(() => writes).toMatchObject([{ available_tags: [{ name: "Oven", moderated: true }, added] }]);
 });
 
 test("a retention rule keeps the ages that weren't edited", async () => {

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { changedFields, withEdits } from "./edits.ts";
+import { changedFields, withEdits, withListEdits } from "./edits.ts";
 
 const initial = { name: "Kiln", topic: "Clay" as string | null, roles: ["1"] };
 
@@ -11,4 +11,21 @@ test("only changed fields are sent, also a cleared one", () => {
 test("edits keep what somebody else has changed", () => {
   const merged = withEdits({ ...initial, name: "Oven" }, initial, { ...initial, topic: "Glaze" });
   expect(merged).toEqual({ name: "Oven", topic: "Glaze", roles: ["1"] });
+});
+
+test("an edited list keeps the values that somebody else has added or removed", () => {
+  const merged = withEdits({ words: ["b", "c", "x", "y"] }, { words: ["a", "b", "c"] }, { words: ["a", "c", "y"] });
+  expect(merged).toEqual({ words: ["c", "y", "x"] });
+});
+
+test("rows are merged by ID, and a row that has gone stays gone", () => {
+  const row = (id: string | undefined, name: string, locked = false) => ({ id, name, locked });
+  const before = [row("1", "Kiln"), row("2", "Pot")];
+  const edited = [row("1", "Oven"), row("2", "Vase"), row(undefined, "Clay")];
+  const merged = withListEdits([row("1", "Kiln", true), row("3", "Wheel")], before, edited);
+  expect(merged).toEqual([row("1", "Oven", true), row(undefined, "Clay"), row("3", "Wheel")]);
+});
+
+test("a list whose rows have no IDs is replaced", () => {
+  expect(withListEdits([{ name: "b" }], [{ name: "a" }], [{ name: "c" }])).toEqual([{ name: "c" }]);
 });

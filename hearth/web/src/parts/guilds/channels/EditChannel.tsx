@@ -32,6 +32,7 @@ import { narrow } from "../../../ui/media.ts";
 import { PageList } from "../../../ui/pages/PageList.tsx";
 import { Overwrites } from "./Overwrites.tsx";
 import { RetentionEditor } from "../../moderation/retention/RetentionEditor.tsx";
+import { createThreadDraft } from "../../threads/forum/threadDraft.ts";
 import { ThreadSettings } from "../../threads/forum/ThreadSettings.tsx";
 import { FollowerList } from "../../webhooks/FollowerList.tsx";
 import { WebhookList } from "../../webhooks/WebhookList.tsx";
@@ -60,6 +61,7 @@ export function EditChannel(props: { channelId: Id; tab?: Tab; onClose: () => vo
   const userLimit = draftOf(`${props.channelId}.limit`, () => String(channel()?.user_limit || ""));
   const guildId = channel()?.guild_id ?? "";
   const privacy = createPrivacyDraft(guildId, () => channel()?.permission_overwrites ?? []);
+  const threads = createThreadDraft(props.channelId, channel);
   const [regions, setRegions] = createSignal<[string, string][]>([]);
   createResource(async () => {
     const one = channel();
@@ -82,6 +84,7 @@ export function EditChannel(props: { channelId: Id; tab?: Tab; onClose: () => vo
   const apply = async () => {
     const edited = channel();
     const change = {
+      ...threads.changes(),
       ...(name.changed() && { name: name().trim() }),
       ...(topic.changed() && { topic: topic().trim() || null }),
       ...(slow.changed() && { rate_limit_per_user: Number(slow()) }),
@@ -98,13 +101,13 @@ export function EditChannel(props: { channelId: Id; tab?: Tab; onClose: () => vo
       ...(privacy.changed() && { permission_overwrites: privacy.overwrites() }),
     };
     if (Object.keys(change).length) await changeChannel(props.channelId, change);
-    for (const field of [name, topic, slow, region, previews, nsfw, type, parent, bitrate, videoQuality, encryption, rooms, userLimit]) field.clear();
+    for (const field of [name, topic, slow, region, previews, nsfw, type, parent, bitrate, videoQuality, encryption, rooms, userLimit, threads]) field.clear();
     props.onClose();
     const movedTo = !change.permission_overwrites && channels[change.parent_id ?? ""];
     if (edited && movedTo && may(edited, "MANAGE_ROLES")) void attempt(() => offerSync(edited, movedTo));
   };
-  const save = () => {
-    if (!privacy.changed()) return void attempt(apply);
+  const save = async () => {
+    if (!privacy.changed()) return apply();
     afterDryRun(guildId, { change: "overwrites", channel_id: props.channelId, permission_overwrites: privacy.overwrites() }, apply);
   };
   const canSave = () => manage() && (tab() === "overview" || (tab() === "permissions" && privacy.changed()));
@@ -117,7 +120,7 @@ export function EditChannel(props: { channelId: Id; tab?: Tab; onClose: () => vo
           title={`${category() || isVoice(one()) ? "" : "#"}${channelName(one())}`}
           onClose={props.onClose}
           onBack={narrow() && tab() ? () => setTab() : undefined}
-          onSubmit={() => canSave() && save()}
+          onSubmit={() => canSave() && void attempt(save)}
           actions={
             <Show when={canSave()}>
               <Button kind="quiet" icon="trash" onClick={() => askToDeleteChannel(one())}>
@@ -144,7 +147,7 @@ export function EditChannel(props: { channelId: Id; tab?: Tab; onClose: () => vo
                 <Overwrites channelId={props.channelId} expanded={!canSetPrivacy()} />
               </Show>
               <Show when={tab() === "threads"}>
-                <ThreadSettings channel={one()} onDone={() => void save()} />
+                <ThreadSettings channel={one()} draft={threads} onSave={save} />
               </Show>
               <Show when={tab() === "webhooks"}>
                 <WebhookList guildId={one().guild_id as Id} channelId={props.channelId} />

@@ -1,6 +1,5 @@
 // The settings of a channel for its threads. A forum also has tags, a default reaction, an order and a layout.
 import { Index, type JSX, Show } from "solid-js";
-import { changeChannel } from "../../../actions/guilds/guilds.ts";
 import { ChannelFlag, isForum, type Tag, type ThreadDefaults } from "../../../core/threads/threads.ts";
 import { type Channel, ChannelType } from "../../../core/api/types.ts";
 import { dialogs } from "../../../i18n/dialogs.ts";
@@ -9,9 +8,9 @@ import { Button, IconButton } from "../../../ui/Button.tsx";
 import { SelectField, Switch } from "../../../ui/Field.tsx";
 import field from "../../../ui/Field.module.css";
 import { sending } from "../../../ui/sending.ts";
-import { draftOf } from "../../shell/drafts.ts";
 import { ArchiveField, SlowField } from "../TimeFields.tsx";
 import { EmojiButton } from "./EmojiButton.tsx";
+import type { ThreadDraft } from "./threadDraft.ts";
 import styles from "./ThreadSettings.module.css";
 
 const text = forums.settings;
@@ -21,32 +20,18 @@ const MOST_TAGS = 20;
 /** Minutes until threads are archived in a channel without a setting. */
 const ARCHIVE_MINUTES = 4320;
 
-export function ThreadSettings(props: { channel: Channel; onDone: () => void }): JSX.Element {
+export function ThreadSettings(props: { channel: Channel; draft: ThreadDraft; onSave: () => Promise<void> }): JSX.Element {
   const { channel } = props;
-  /** The changed fields as JSON. Only these are sent: somebody else may have changed the rest. */
-  const draft = draftOf(`${channel.id}.threads`, () => "{}");
-  const change = (): ThreadDefaults => JSON.parse(draft());
-  const set = (more: ThreadDefaults) => draft.set(JSON.stringify({ ...change(), ...more }));
-  const now = (): ThreadDefaults => ({ ...channel, ...change() });
+  const { values: now, set, hasOpenTag, requiresTag: required, flagsWith } = props.draft;
   const tags = () => now().available_tags ?? [];
   const setTag = (at: number, more: Partial<Tag>) => set({ available_tags: tags().map((tag, i) => (i === at ? { ...tag, ...more } : tag)) });
-  const named = () => tags().filter((tag) => tag.name.trim());
-  const hasOpenTag = () => named().some((tag) => !tag.moderated);
-  const required = () => hasOpenTag() && Boolean((now().flags ?? 0) & ChannelFlag.REQUIRE_TAG);
-  const flagsWith = (flag: number, on: boolean) => ((now().flags ?? 0) & ~flag) | (on ? flag : 0);
   let list!: HTMLUListElement;
 
   const addTag = () => {
     set({ available_tags: [...tags(), { name: "", moderated: false, emoji_id: null, emoji_name: null }] });
     list.querySelector<HTMLElement>("li:last-child input")?.focus();
   };
-  const { busy, error, send } = sending(async () => {
-    if (new Set(named().map((tag) => tag.name.trim().toLowerCase())).size < named().length) throw new Error(text.duplicate);
-    const withTags = change().available_tags && { available_tags: named(), flags: flagsWith(ChannelFlag.REQUIRE_TAG, required()) };
-    if (draft.changed()) await changeChannel(channel.id, { ...change(), ...withTags });
-    draft.clear();
-    props.onDone();
-  });
+  const { busy, error, send } = sending(() => props.onSave());
   return (
     <>
       <Show when={isForum(channel)}>

@@ -38,7 +38,7 @@ interface Props<T> {
 
 export function Editor<T extends object>(props: Props<T>): JSX.Element {
   const [saved, { mutate }] = createResource(props.load);
-  /** The changed fields as JSON. Somebody else may change the rest meanwhile. */
+  /** The changed fields before and after the edits, as JSON. Somebody else may change the settings meanwhile. */
   const kept = draftOf(props.name, () => "{}");
   const replace = (next: T) => {
     kept.clear();
@@ -50,9 +50,12 @@ export function Editor<T extends object>(props: Props<T>): JSX.Element {
       <LoadError of={saved}><p class="soft">{props.intro}</p></LoadError>
       <Show when={loaded(saved)} keyed>
         {(before) => {
-          const draft = createMutable<T>({ ...JSON.parse(JSON.stringify(before)), ...JSON.parse(untrack(kept)) });
+          const { initial, edited } = JSON.parse(untrack(kept)) as { initial?: Partial<T>; edited?: Partial<T> };
+          const restored = withEdits(before, { ...before, ...initial }, { ...before, ...edited });
+          const draft = createMutable<T>(JSON.parse(JSON.stringify(restored)));
           createEffect(() => {
-            const now = JSON.stringify(changedFields(before, draft));
+            const edits = { initial: changedFields(draft, before), edited: changedFields(before, draft) };
+            const now = JSON.stringify(Object.keys(edits.edited).length ? edits : {});
             untrack(() => kept.set(now));
           });
           const [fields, setFields] = createSignal<Record<string, string>>({});
