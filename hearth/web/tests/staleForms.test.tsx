@@ -13,8 +13,10 @@ import type { RuleForm } from "../src/core/moderation/automod.ts";
 import { RoleMenuDialog, toExisting } from "../src/parts/community/roles/RoleMenuDialog.tsx";
 import { EditChannel } from "../src/parts/guilds/channels/EditChannel.tsx";
 import { InvitePeople } from "../src/parts/guilds/InvitePeople.tsx";
+import { Rename } from "../src/parts/guilds/Rename.tsx";
 import { Measures } from "../src/parts/moderation/reports/Measures.tsx";
 import { RetentionEditor } from "../src/parts/moderation/retention/RetentionEditor.tsx";
+import { FriendName } from "../src/parts/users/FriendName.tsx";
 import { Editor } from "../src/views/community/welcome/Editor.tsx";
 import Vanity from "../src/views/community/welcome/Vanity.tsx";
 import Emojis from "../src/views/messages/Emojis.tsx";
@@ -125,6 +127,21 @@ test.each(["Posts", "Overview"])("Save under %s sends an edited tag, and keeps s
   fireEvent.click(screen.getByRole("radio", { name: tab, hidden: true }));
   fireEvent.click(await button("Save"));
   await expect.poll(() => writes).toMatchObject([{ available_tags: [{ name: "Oven", moderated: true }, added] }]);
+});
+
+test.each([
+  ["member", Rename],
+  ["friend", FriendName],
+])("a %s's nickname is saved only if it was edited", async (_, Form) => {
+  const onClose = vi.fn();
+  render(() => <Form guildId={GUILD} userId="2" onClose={onClose} />);
+  const field = screen.getByLabelText<HTMLInputElement>("Nickname");
+  fireEvent.submit(field.form as HTMLFormElement);
+  await expect.poll(() => onClose).toHaveBeenCalled();
+  expect(writes).toEqual([]);
+  type(field, "Bobby");
+  fireEvent.submit(field.form as HTMLFormElement);
+  await expect.poll(() => writes).toHaveLength(1);
 });
 
 test("a retention rule keeps the ages that weren't edited", async () => {

@@ -14,8 +14,11 @@ const text = dialogs.moderate;
 
 export function Rename(props: { guildId: Id; userId: Id; onClose: () => void }): JSX.Element {
   const name = nameIn(props.guildId, props.userId);
-  const [nick, setNick] = createSignal(memberOf(props.guildId, props.userId)?.nick ?? "");
-  const run = () => rename(props.guildId, props.userId === myId() ? "@me" : props.userId, nick().trim() || null);
+  const initial = memberOf(props.guildId, props.userId)?.nick ?? "";
+  const [nick, setNick] = createSignal(initial);
+  const run = async () => {
+    if (nick() !== initial) await rename(props.guildId, props.userId === myId() ? "@me" : props.userId, nick().trim() || null);
+  };
   return (
     <Dialog
       title={text.rename.title({ name })}

@@ -14,9 +14,13 @@ import { attempt } from "../../ui/toast.tsx";
 const text = people.nickname;
 
 export function FriendName(props: { userId: Id; onClose: () => void }): JSX.Element {
-  const [name, setName] = createSignal(nicknameOf(props.userId) ?? "");
+  const initial = nicknameOf(props.userId) ?? "";
+  const [name, setName] = createSignal(initial);
   const own = userName(users[props.userId]);
-  const save = () => attempt(() => nameFriend(props.userId, name().trim() || null)).then((done) => done && props.onClose());
+  const run = async () => {
+    if (name() !== initial) await nameFriend(props.userId, name().trim() || null);
+  };
+  const save = () => attempt(run).then((done) => done && props.onClose());
   return (
     <Dialog title={text.title({ name: own })} intro={text.intro} onClose={props.onClose} onSubmit={() => void save()} cancel actions={<Button type="submit" kind="primary">{dialogs.save}</Button>}>
       <TextField label={text.label} placeholder={own} maxlength="32" value={name()} onInput={(event) => setName(event.currentTarget.value)} />
