@@ -96,7 +96,9 @@ class _Drafts:
             if entry.action_type == AuditAction.THREAD_DELETE
         }
         for thread in self._change.removed if deletions else ():
-            if type(thread) is Channel and thread.id in deletions and thread.owner_id in members:
+            if type(thread) is not Channel or thread.id not in deletions:
+                continue
+            if thread.owner_id and thread.owner_id in members:
                 yield self.build(
                     thread.owner_id,
                     "thread_deleted",
