@@ -89,6 +89,10 @@ async def is_webhook_paused(
         return True
     if webhook.application_id and await runtime.sanctions.is_suspended(webhook.application_id):
         return True
+    # A former owner may run the site behind a feed that has passed on.
+    former_id = webhook.former_user_id if webhook.is_feed else None
+    if former_id and await runtime.sanctions.is_suspended(former_id):
+        return True
     user_id = webhook.user_id if reader_id is None else reader_id
     return await is_paused(runtime, snapshot, user_id, P.MANAGE_WEBHOOKS, webhook.channel_id)
 

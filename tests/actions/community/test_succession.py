@@ -196,6 +196,15 @@ async def test_expelling_the_former_owner_pauses_their_feed(app: AppHarness, san
     assert not (await app.call("update_feed", BOB, {}, webhook_id=int(feed["id"])))["paused"]
 
 
+async def test_suspending_the_former_owner_pauses_their_feed(app: AppHarness) -> None:
+    await set_up(app)
+    await transfer(app)
+    await operate(app, "suspend_user", {"user": "ann"})
+    (feed,) = await call_in_guild(app, "list_guild_feeds", BOB)
+    assert feed["paused"]
+    assert not (await app.call("update_feed", BOB, {}, webhook_id=int(feed["id"])))["paused"]
+
+
 async def test_a_feed_that_the_new_owner_has_taken_over_outlasts_a_ban(app: AppHarness) -> None:
     await set_up(app)
     await transfer(app)
