@@ -24,6 +24,12 @@ from hearth.runtime.runtime import Runtime
 
 _AUTOMOD_TIMEOUT = AuditAction.AUTO_MODERATION_USER_COMMUNICATION_DISABLED
 
+MAX_RESTORATION_COUNT = 2
+"""A guild that has taken a user back in this often sends them no more notices until those expire.
+
+Otherwise, an owner could write to somebody forever, by kicking them and undoing it.
+"""
+
 
 class _Drafts:
     """Builds the notices of one commit."""
@@ -133,10 +139,18 @@ async def notify_affected_users(runtime: Runtime, change: Change) -> None:
 async def filter_notices(
     runtime: Runtime, notices: list[ModerationNotice], caller_id: int
 ) -> list[ModerationNotice]:
-    """Return the notices that somebody needs: none for bots, and none about one's own action."""
+    """Return those of a guild's or DM's notices that somebody needs.
+
+    Bots need none, and nobody needs one about their own action.
+    """
     needed = [each for each in notices if each.user_id != caller_id]
-    await runtime.load_users({each.user_id for each in needed})
-    return [each for each in needed if _is_person(runtime.cached_account(each.user_id))]
+    user_ids = {each.user_id for each in needed}
+    await runtime.load_users(user_ids)
+    if needed and (guild_id := needed[0].guild_id):
+        metadata = runtime.metadata
+        user_ids -= await metadata.list_often_restored(guild_id, user_ids, MAX_RESTORATION_COUNT)
+    person_ids = {user_id for user_id in user_ids if _is_person(runtime.cached_account(user_id))}
+    return [each for each in needed if each.user_id in person_ids]
 
 
 def _is_person(user: User | None) -> bool:

@@ -131,6 +131,18 @@ async def test_a_kick_and_its_undo_are_told(app: AppHarness) -> None:
     ]
 
 
+async def test_kicks_and_undos_are_no_way_to_keep_writing_to_somebody(app: AppHarness) -> None:
+    for number in range(4):
+        app.clock.seconds += 60
+        await app.call("delete_guild_member", ANN, reason=f"Insult {number}", **BOBS, **SHOWN)
+        await undo_latest(app)
+    await time_out(app, ANN, 60, "One more", **SHOWN)
+    assert [reason for (reason,) in await fields(app, "reason") if reason] == [
+        "Insult 1",
+        "Insult 0",
+    ]
+
+
 async def test_a_prune_is_told_without_its_reason(app: AppHarness) -> None:
     app.clock.seconds += 40 * 86_400
     await app.call("prune_guild", ANN, {"days": 7}, reason="Dead weight", guild_id=GUILD)

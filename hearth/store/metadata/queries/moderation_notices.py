@@ -1,8 +1,12 @@
 """SQL storage for the notices about moderators' actions."""
 
+from collections import Counter
+from collections.abc import Iterable
+
 from hearth.core.moderation.notices import MESSAGE_KINDS, ModerationNotice
 from hearth.store.metadata.base import BaseQueries
 from hearth.store.metadata.tables import Table
+from hearth.store.sql.database import SqlConnection
 
 MODERATION_NOTICES = Table(
     ModerationNotice, "moderation_notices", ids=["id"], parents=[("users", "user_id")]
@@ -32,6 +36,26 @@ class ModerationNoticeQueries(BaseQueries):
             " AND seen = 1 ORDER BY id DESC LIMIT 1"
         )
         return bool(await self._few(MODERATION_NOTICES, clause, user_id, guild_id))
+
+    async def list_often_restored(
+        self, guild_id: int, user_ids: Iterable[int], times: int
+    ) -> set[int]:
+        """Return those of the users whom a guild has taken back in at least so many `times`."""
+        requested = list(user_ids)
+
+        def read(connection: SqlConnection) -> set[int]:
+            condition, ids = connection.in_condition("user_id", requested)
+            # The plus keeps SQLite from walking through all notices of the guild.
+            source = (
+                f"FROM moderation_notices WHERE {condition} AND +guild_id = ?"
+                " AND kind = 'membership_restored'"
+            )
+            counts = Counter(
+                row[0] for row in connection.bulk(["user_id"], source, [ids, guild_id])
+            )
+            return {user_id for user_id, count in counts.items() if count >= times}
+
+        return await self._database.read(read)
 
     async def list_expired_notices(self, before_id: int, limit: int) -> list[ModerationNotice]:
         """Return up to `limit` notices with IDs below `before_id`. A ban's lasts as long as it."""
