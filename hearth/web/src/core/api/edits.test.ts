@@ -26,6 +26,19 @@ test("rows are merged by ID, and a row that has gone stays gone", () => {
   expect(merged).toEqual([row("1", "Oven", true), row(undefined, "Clay"), row("3", "Wheel")]);
 });
 
-test("a list whose rows have no IDs is replaced", () => {
-  expect(withListEdits([{ name: "b" }], [{ name: "a" }], [{ name: "c" }])).toEqual([{ name: "c" }]);
+test("rows without IDs keep what somebody else has added, changed or removed", () => {
+  const rows = (...names: string[]) => names.map((name) => ({ name }));
+  const merged = withListEdits(rows("A", "b", "new"), rows("a", "b", "c"), rows("a", "B", "c", "mine"));
+  expect(merged).toEqual(rows("A", "B", "new", "mine"));
+});
+
+const sign = (channel_id: string, title: string, emoji = "") => ({ channel_id, title, emoji });
+
+test("rows are merged by their channel", () => {
+  const merged = withListEdits([sign("1", "Hi", "👋"), sign("2", "Help")], [sign("1", "Hi")], [sign("1", "Hello")]);
+  expect(merged).toEqual([sign("1", "Hello", "👋"), sign("2", "Help")]);
+});
+
+test("two people's new rows for one channel both stay", () => {
+  expect(withListEdits([sign("1", "Read")], [], [sign("1", "Post")])).toEqual([sign("1", "Read"), sign("1", "Post")]);
 });

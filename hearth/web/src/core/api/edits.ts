@@ -19,25 +19,50 @@ export function withEdits<T extends object>(current: T, initial: T, edited: T): 
   return merged;
 }
 
-const isObject = (row: unknown): row is { id?: unknown } => typeof row === "object" && row !== null;
+interface Row {
+  id?: unknown;
+  channel_id?: unknown;
+  role_id?: unknown;
+}
 
-/** Return what identifies a row: its ID, or a plain value itself. A row that was never saved may have no ID. */
-const keyOf = (row: unknown): unknown => (isObject(row) ? (row.id ?? undefined) : row);
+type KeyOf = (row: unknown) => unknown;
+
+const isObject = (row: unknown): row is Row => typeof row === "object" && row !== null;
+
+/** A row that was never saved may have no ID. */
+const idOf: KeyOf = (row) => (isObject(row) ? (row.id ?? undefined) : undefined);
+const targetOf: KeyOf = (row) => (isObject(row) ? (row.channel_id ?? row.role_id) : undefined);
+const contentOf: KeyOf = (row) => (isObject(row) ? JSON.stringify(row) : row);
+
+/** Return what identifies the rows: their ID, their channel or role if that is unambiguous, or else their content. */
+function chooseKey(current: unknown[], initial: unknown[], edited: unknown[]): KeyOf {
+  if ([...current, ...initial].every((row) => idOf(row) !== undefined)) return idOf;
+  const known = new Set(initial.map(targetOf));
+  const added = edited.filter((row) => !known.has(targetOf(row)));
+  const areDistinct = (rows: unknown[]) =>
+    rows.every((row) => targetOf(row) !== undefined) && new Set(rows.map(targetOf)).size === rows.length;
+  return [initial, edited, [...current, ...added]].every(areDistinct) ? targetOf : contentOf;
+}
 
 /**
  * Return an edited list with the rows that others have added, changed or removed since it was `initial`.
- * If its saved rows have no IDs, they can't be matched, and the edited list wins.
+ * If two people have changed a row that only its content identifies, both versions stay.
  */
 export function withListEdits<T>(current: T[], initial: T[], edited: T[]): T[] {
-  if (isSame(current, initial) || [...current, ...initial].some((row) => keyOf(row) === undefined)) return edited;
+  if (isSame(current, initial)) return edited;
+  const keyOf = chooseKey(current, initial, edited);
   const find = (list: T[], row: T) => list.find((other) => keyOf(other) === keyOf(row));
-  const kept = edited.flatMap((mine): T[] => {
+  const merged = edited.flatMap((mine): T[] => {
     const base = find(initial, mine);
     const theirs = find(current, mine);
     if (base === undefined) return [mine];
     if (theirs === undefined) return [];
     return isObject(theirs) && isObject(base) && isObject(mine) ? [withEdits(theirs, base, mine)] : [mine];
   });
-  const added = current.filter((row) => find(initial, row) === undefined && find(edited, row) === undefined);
-  return [...kept, ...added];
+  for (const [index, row] of current.entries()) {
+    if (find(initial, row) !== undefined || find(edited, row) !== undefined) continue;
+    // A row without a key looks new after a change, and should keep its place.
+    merged.splice(keyOf === contentOf ? index : merged.length, 0, row);
+  }
+  return merged;
 }

@@ -15,40 +15,41 @@ import styles from "./Editors.module.css";
 const text = welcoming.rules;
 const KINDS: [FormField["field_type"], string][] = [["TEXT_INPUT", text.short], ["PARAGRAPH", text.long], ["MULTIPLE_CHOICE", text.choice]];
 
-/** The form while it is edited. Rules and choices are texts with one of them in each line. */
+/** The form while it is edited. Choices are a text with one of them in each line. */
 interface Draft {
   enabled: boolean;
   description: string;
-  rules: string;
+  /** The lines of the text, so that a save keeps those that somebody else has added. */
+  rules: string[];
   questions: (FormField & { lines: string })[];
 }
 
 function toDraft(form: Form): Draft {
   const questions = form.form_fields.filter((one) => one.field_type !== "TERMS").map((one) => ({ ...one, lines: (one.choices ?? []).join("\n") }));
-  return { enabled: form.enabled, description: form.description ?? "", rules: form.form_fields.flatMap((one) => one.values ?? []).join("\n"), questions };
+  return { enabled: form.enabled, description: form.description ?? "", rules: form.form_fields.flatMap((one) => one.values ?? []), questions };
 }
 
 function toForm(draft: Draft): Form {
-  const values = linesOf(draft.rules);
+  const values = linesOf(draft.rules.join("\n"));
   const rules: FormField[] = values.length ? [{ field_type: "TERMS", label: text.title, required: true, values }] : [];
   return { enabled: draft.enabled, description: draft.description, form_fields: [...rules, ...draft.questions.map((one) => ({ ...one, choices: linesOf(one.lines) }))] };
 }
 
 /** The first rule of an empty form turns the form on. Afterwards only the switch does. */
 function RulesField(props: { guildId: Id; draft: Draft }): JSX.Element {
-  let isEmpty = !props.draft.rules && !props.draft.questions.length;
+  let isEmpty = !props.draft.rules.length && !props.draft.questions.length;
   const write = (rules: string) => {
-    props.draft.rules = rules;
+    props.draft.rules = rules ? rules.split("\n") : [];
     props.draft.enabled ||= isEmpty;
     isEmpty = false;
   };
-  const hint = () => (props.draft.rules && !props.draft.enabled ? `${text.rulesHint} ${text.off}` : text.rulesHint);
-  return <EditorField label={text.title} hint={hint()} guildId={props.guildId} value={props.draft.rules} onChange={write} />;
+  const hint = () => (props.draft.rules.length && !props.draft.enabled ? `${text.rulesHint} ${text.off}` : text.rulesHint);
+  return <EditorField label={text.title} hint={hint()} guildId={props.guildId} value={props.draft.rules.join("\n")} onChange={write} />;
 }
 
 export default function Rules(props: { guildId: Id }): JSX.Element {
   const save = async (draft: Draft) => {
-    const rules = linesOf(draft.rules);
+    const rules = linesOf(draft.rules.join("\n"));
     if (rules.length > 16 || rules.some((one) => one.length > 300)) throw new Error(text.tooMany);
     if (draft.enabled && !rules.length && !draft.questions.length) throw new Error(text.empty);
     const choices = draft.questions.filter((one) => one.field_type === "MULTIPLE_CHOICE").map((one) => linesOf(one.lines).length);
