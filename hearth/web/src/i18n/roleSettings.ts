@@ -3,6 +3,7 @@ import { texts } from "./index.ts";
 
 export const roleSettings = texts("roleSettings", {
   empty: "Create a role to group members and give them permissions. @everyone holds the default permissions.",
+  deleted: "Someone deleted the role {name}.",
   tabs: "Role settings",
   display: "Display",
   permissions: "Permissions",

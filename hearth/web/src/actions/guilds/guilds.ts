@@ -175,7 +175,13 @@ export async function changeRole(guildId: Id, roleId: Id, change: Partial<Role>)
 }
 
 export async function deleteRole(guildId: Id, roleId: Id): Promise<void> {
-  await request("DELETE", `/guilds/${guildId}/roles/${roleId}`);
+  leaving(roleId);
+  try {
+    await request("DELETE", `/guilds/${guildId}/roles/${roleId}`);
+  } catch (error) {
+    staying(roleId);
+    throw error;
+  }
 }
 
 /** Move a role to the place of another. The roles between them shift by one. */

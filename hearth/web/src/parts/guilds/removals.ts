@@ -11,7 +11,9 @@ import { lost } from "../../i18n/lost.ts";
 function tell(id: Id, name: string): void {
   const removal = removalOf(id);
   if (!removal) return say(shell.removed({ name }), true);
-  const { title, why } = lost.removal[removal];
+  // A kick or ban has a moderation notice, which also gives the reason.
+  if (removal !== "deleted") return;
+  const { title, why } = lost.removal.deleted;
   say(`${title({ name })}. ${why}`, true);
 }
 

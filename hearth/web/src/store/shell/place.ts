@@ -29,7 +29,7 @@ export const [isCovered, setCovered] = createSignal(false);
 
 const left = new Set<Id>();
 
-/** Note that the person deletes or leaves a channel or community: its disappearance needs no explanation. */
+/** Note that the person deletes or leaves a channel, role or community: its disappearance needs no explanation. */
 export function leaving(id: Id): void {
   left.add(id);
 }
@@ -39,7 +39,7 @@ export function staying(id: Id): void {
   left.delete(id);
 }
 
-/** Return whether the person deleted or left a channel or community here. */
+/** Return whether the person deleted or left a channel, role or community here. */
 export function hasLeft(id: Id): boolean {
   return left.has(id);
 }

@@ -13,7 +13,7 @@ import { isBelowMe } from "../../parts/moderation/members/rights.ts";
 import { startViewing } from "../../parts/moderation/members/viewing.ts";
 import { GROUPS, hintOf, wordsOf } from "../../parts/guilds/roles/permissionWords.ts";
 import { askToDeleteRole } from "../../parts/shell/questions.ts";
-import { discard, drafts, edit } from "../../parts/guilds/roles/roleDrafts.ts";
+import { discard, drafts, edit, tellIfDeleted } from "../../parts/guilds/roles/roleDrafts.ts";
 import { mayIn, permissionsIn } from "../../store/guilds/channels.ts";
 import { nameIn, rolesOf } from "../../store/guilds/guilds.ts";
 import { myId } from "../../store/users/session.ts";
@@ -49,6 +49,7 @@ export default function Roles(props: { guildId: Id }): JSX.Element {
   // On a phone, a role is a page with an address of its own.
   const role = () => rolesOf(props.guildId).find(({ id }) => id === (narrow() ? hash() : chosen()));
   const subpage = createMemo(() => (narrow() ? role() : undefined));
+  createEffect(on(role, (_, before) => before && tellIfDeleted(props.guildId, before.id, before.name)));
   const select = (id: Id) => {
     setChosen(id);
     if (narrow()) navigate(`${listPath}#${id}`);

@@ -3,6 +3,9 @@ import { createEffect, createRoot, on } from "solid-js";
 import { createStore, produce } from "solid-js/store";
 import { type Look, lookOf, merge, same } from "../../../core/guilds/roleDraft.ts";
 import type { Id, Role } from "../../../core/api/types.ts";
+import { roleSettings } from "../../../i18n/roleSettings.ts";
+import { hasLeft } from "../../../store/shell/place.ts";
+import { say } from "../../../ui/toast.tsx";
 import { lastAudit } from "../../../store/moderation/audit.ts";
 import { roles } from "../../../store/guilds/guilds.ts";
 import { myId, session } from "../../../store/users/session.ts";
@@ -35,9 +38,18 @@ export function discard(roleId: Id): void {
   setDrafts(produce((all) => void delete all[roleId]));
 }
 
+/** Explain why a role that was being edited has gone, unless the user deleted it here or lost the whole community. */
+export function tellIfDeleted(guildId: Id, roleId: Id, name: string): void {
+  const remaining = roles[guildId];
+  if (remaining && !remaining[roleId] && !hasLeft(roleId)) say(roleSettings.deleted({ name }));
+}
+
 function follow(roleId: Id, draft: Draft): void {
   const role = roles[draft.guildId]?.[roleId];
-  if (!role) return discard(roleId);
+  if (!role) {
+    tellIfDeleted(draft.guildId, roleId, draft.before.name);
+    return discard(roleId);
+  }
   const now = lookOf(role);
   if (same(now, draft.before)) return;
   const look = merge(draft.look, draft.before, now);
