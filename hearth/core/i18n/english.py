@@ -315,6 +315,12 @@ ENGLISH: Final = Translations(
             }
         ),
         event_started="The event has started.",
+        event_canceled="The event was canceled.",
+        event_moved="The event was rescheduled and starts on {time}.",
+        event_relocated="The event has a new location.",
+        event_date_canceled="The event on {time} was canceled.",
+        event_date_moved="The event on {old} was moved to {new}.",
+        event_date_restored="The event on {time} will take place after all.",
         widget_online="{count} online",
         widget_join="Join the community",
         reminder="Reminder: message from {name}",

@@ -97,6 +97,12 @@ class NotificationTexts(Struct, frozen=True, gc=False, kw_only=True):
     reminder_lost: str
     event_soon: Plural
     event_started: str
+    event_canceled: str
+    event_moved: str
+    event_relocated: str
+    event_date_canceled: str
+    event_date_moved: str
+    event_date_restored: str
     widget_online: str
     widget_join: str
     not_sent: str

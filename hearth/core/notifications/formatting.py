@@ -225,7 +225,7 @@ def render_plain_text(
         if kind in _PREFIXES:
             return _PREFIXES[kind] + name(kind, int(text))
         if kind == "time":
-            return _format_timestamp(text, strings, time_zone)
+            return format_timestamp(text, strings, time_zone)
         if kind == "bullet" and text[0] in "-*":
             return "• "
         return replace_shortcodes(text) if kind == "text" else fixed.get(kind, text)
@@ -238,7 +238,7 @@ def render_plain_text(
     return ellipsize(text, MAX_BODY_LENGTH) or _describe_media(message, strings)
 
 
-def _format_timestamp(source: str, strings: NotificationTexts, time_zone: tzinfo) -> str:
+def format_timestamp(source: str, strings: NotificationTexts, time_zone: tzinfo) -> str:
     """Return a timestamp in the reader's time zone. A relative one would go stale in an inbox."""
     seconds, _, style = source.partition(":")
     formats = {"t": strings.time, "d": strings.day}

@@ -28,6 +28,7 @@ from tests.support.actions.scheduled_events import (
     advance_to,
     picnic,
     plan,
+    sent_reminders,
     time,
 )
 from tests.support.samples.images import data_uri, still
@@ -312,3 +313,64 @@ async def test_users_attend_a_series_or_single_dates(app: AppHarness) -> None:
     await app.call("leave_guild", BOB, guild_id=GUILD)
     await app.call("leave_scheduled_event", ANN, **at)
     assert (await read(app, at))["user_count"] == 0
+
+
+@pytest.mark.parametrize(
+    ("change", "text"),
+    [
+        ({"scheduled_start_time": time(60)}, "The event was rescheduled and starts on"),
+        ({"entity_metadata": {"location": "Beach"}}, "The event has a new location."),
+        ({"status": 4}, "The event was canceled."),
+        (None, "The event was canceled."),
+    ],
+)
+async def test_other_attendees_learn_of_a_change(
+    app: AppHarness, change: dict[str, Any] | None, text: str
+) -> None:
+    at = await plan(app, recurrence_rule=DAILY)
+    for who in (ANN, BOB):
+        await app.call("attend_scheduled_event", who, **at)
+    await answer_second_date(app, at, CAT, response=1)
+    await app.call(UPDATE, ANN, {"name": "Lunch"}, **at)
+    assert await sent_reminders(app) == []
+    if change is None:
+        await app.call("delete_guild_scheduled_event", ANN, **at)
+    else:
+        await app.call(UPDATE, ANN, change, **at)
+    sent = await sent_reminders(app)
+    assert [(who, body[: len(text)]) for who, body in sent] == [(BOB, text), (CAT, text)]
+
+
+async def answer_second_date(app: AppHarness, at: At, who: int, response: int) -> int:
+    """Accept or decline the second occurrence of a series, and return its ID."""
+    dates = await app.call("list_scheduled_event_occurrences", who, **at)
+    date_id = int(dates[1]["event_exception_id"])
+    date: At = {**at, "guild_scheduled_event_exception_id": date_id}
+    await app.call("answer_scheduled_event_occurrence", who, {"response": response}, **date)
+    return date_id
+
+
+async def test_only_the_attendees_of_a_date_learn_of_its_changes(app: AppHarness) -> None:
+    at = await plan(app, recurrence_rule=DAILY)
+    for who in (ANN, BOB):
+        await app.call("attend_scheduled_event", who, **at)
+    await answer_second_date(app, at, BOB, response=0)
+    date: At = {**at, "exception_id": await answer_second_date(app, at, CAT, response=1)}
+    await app.call("update_notification_preferences", CAT, {"time_zone": "Asia/Tokyo"})
+    moved = {"original_scheduled_start_time": time(DAY), "scheduled_start_time": time(DAY + HOUR)}
+    await app.call(EXCEPT, ANN, moved, **at)
+    await app.call("update_guild_scheduled_event_exception", ANN, {"is_canceled": True}, **date)
+    await app.call("delete_guild_scheduled_event_exception", ANN, **date)
+    assert await sent_reminders(app) == [
+        (CAT, "The event on Jan 17, 2027, 17:16 JST was moved to Jan 17, 2027, 18:16 JST."),
+        (CAT, "The event on Jan 17, 2027, 18:16 JST was canceled."),
+        (CAT, "The event on Jan 17, 2027, 17:16 JST will take place after all."),
+    ]
+
+
+async def test_a_move_to_a_hidden_channel_reaches_only_its_viewers(app: AppHarness) -> None:
+    at = await plan(app)
+    for who in (BOB, CAT):
+        await app.call("attend_scheduled_event", who, **at)
+    await app.call(UPDATE, ANN, {"entity_type": 2, "channel_id": await room(app, 2, SECRET)}, **at)
+    assert await sent_reminders(app) == [(CAT, "The event has a new location.")]

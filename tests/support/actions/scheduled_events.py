@@ -38,6 +38,11 @@ async def advance_to(app: AppHarness, after_s: int) -> list[tuple[int, str]]:
     app.take_events()
     app.clock.seconds += START + after_s - app.clock.wall()
     await advance_events(app.leader)
+    return await sent_reminders(app)
+
+
+async def sent_reminders(app: AppHarness) -> list[tuple[int, str]]:
+    """Return the recipient and text of each reminder since the last `take_events`."""
     await asyncio.sleep(0)
     received = [event for commit in app.commits for event in commit.events]
     return [(item.user, item.notice.body) for item in received if isinstance(item, EventReminder)]

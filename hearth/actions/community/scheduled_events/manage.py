@@ -5,6 +5,10 @@ from collections.abc import Iterable, Sequence
 from msgspec import UNSET
 from msgspec.structs import replace
 
+from hearth.actions.community.scheduled_events.reminders import (
+    build_change_reminders,
+    send_reminders,
+)
 from hearth.actions.messages.automod import screen_texts
 from hearth.actions.messages.files.assets import IMAGE_BODY_BYTES, ImageChange, prepare_image_change
 from hearth.actions.voice.scheduled_events import (
@@ -171,6 +175,9 @@ async def update_guild_scheduled_event(scope: GuildScope, body: EventPatch) -> S
     is_new_series = after.start_ms != before.start_ms or _without_end(after.rule) != _without_end(
         before.rule
     )
+    is_moved = (
+        is_new_series or current_occurrence(after).start_ms != current_occurrence(before).start_ms
+    )
     after = _with_status(after, body.status or before.status, scope.runtime.wall_ms())
     switches_stage = after.entity_type == STAGE and ACTIVE in {before.status} ^ {after.status}
     if switches_stage:
@@ -179,6 +186,7 @@ async def update_guild_scheduled_event(scope: GuildScope, body: EventPatch) -> S
     cover = await _prepare_cover(scope, before, body)
     after = replace(after, image=cover.hash)
     if after != before:
+        reminders = await build_change_reminders(scope, before, after, is_moved=is_moved)
         after = await commit_event(
             scope,
             before,
@@ -188,6 +196,7 @@ async def update_guild_scheduled_event(scope: GuildScope, body: EventPatch) -> S
             delete=cover.delete,
             drop_rsvps=is_new_series,
         )
+        send_reminders(scope, reminders)
     if switches_stage:
         after = await _sync_stage(scope, before, after)
     return (await _render_events(scope, [after]))[0]
@@ -198,11 +207,13 @@ async def delete_guild_scheduled_event(scope: GuildScope) -> None:
     """Delete an event with its series and its attendees."""
     event = await load_event(scope)
     require_host(scope, event)
+    reminders = await build_change_reminders(scope, event, None, is_moved=False)
     await scope.commit(
         delete=event_rows(event),
         audit=[_event_audit(AuditAction.GUILD_SCHEDULED_EVENT_DELETE, event, None)],
         events=[ScheduledEventDelete(event)],
     )
+    send_reminders(scope, reminders)
 
 
 def event_rows(event: ScheduledEvent) -> list[Entity]:

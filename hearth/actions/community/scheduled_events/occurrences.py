@@ -12,6 +12,10 @@ from hearth.actions.community.scheduled_events.manage import (
     MAX_CLOCK_SKEW_MS,
     STARTS_IN_PAST,
 )
+from hearth.actions.community.scheduled_events.reminders import (
+    build_occurrence_reminders,
+    send_reminders,
+)
 from hearth.actions.voice.scheduled_events import commit_event, load_event, require_host
 from hearth.core.community.scheduled_events.events import (
     EventExceptionCreate,
@@ -146,6 +150,7 @@ async def _commit_exception(
         )
     previous, updated = (item and exception_object(event.id, item) for item in (old, new))
     options = {"event_exception_id": str(exception.id)}
+    reminders = await build_occurrence_reminders(scope, event, after, exception.original_ms)
     await commit_event(
         scope,
         event,
@@ -155,6 +160,7 @@ async def _commit_exception(
         ],
         events=[event_type(event.guild_id, event.channel_id or 0, event.id, exception)],
     )
+    send_reminders(scope, reminders)
 
 
 def _exception_problems(

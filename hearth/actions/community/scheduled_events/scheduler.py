@@ -10,8 +10,11 @@ import logging
 from msgspec.structs import replace
 
 from hearth.actions.community.scheduled_events.manage import event_rows
+from hearth.actions.community.scheduled_events.reminders import (
+    build_start_reminders,
+    send_reminders,
+)
 from hearth.actions.voice.scheduled_events import commit_event
-from hearth.core.community.scheduled_events.events import EventReminder
 from hearth.core.community.scheduled_events.lifecycle import (
     is_missed,
     is_reminder_due,
@@ -22,13 +25,7 @@ from hearth.core.community.scheduled_events.lifecycle import (
 from hearth.core.community.scheduled_events.models import ACTIVE, ScheduledEvent
 from hearth.core.community.scheduled_events.recurrence import current_occurrence
 from hearth.core.errors import ApiError
-from hearth.core.i18n.negotiation import get_translations
-from hearth.core.i18n.texts import pluralize
-from hearth.core.notifications.models import RecipientSettings
-from hearth.core.notifications.push.ports import Notification
-from hearth.core.notifications.rules import quiet_until
 from hearth.core.operations import SYSTEM, operation
-from hearth.core.permissions import P, resolve_permissions
 from hearth.core.voice.events import StageInstanceDelete
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.expiry_clock import MAX_SKEW_MS
@@ -39,12 +36,8 @@ logger = logging.getLogger(__name__)
 
 POLL_INTERVAL_S = 5.0
 
-REMINDER_BATCH_SIZE = 200
-
 MIN_CORRECTION_MS = 60_000
 """The clocks of two leaders differ by less."""
-
-_DEFAULT_PREFERENCES = RecipientSettings()
 
 
 # On a crash: a job repeats the step.
@@ -85,7 +78,7 @@ async def advance_event(scope: GuildScope, event_id: int) -> None:
     if is_reminder_due(event, wall_ms):
         # The start time of an event that nobody has joined has passed, so "soon" would be wrong.
         if event.status == ACTIVE or wall_ms < current_occurrence(event).start_ms:
-            await _send_reminders(scope, event)
+            send_reminders(scope, await build_start_reminders(scope, event))
         await commit_event(scope, event, replace(event, reminded=event.status))
 
 
@@ -114,61 +107,3 @@ async def _review_skip(scope: GuildScope, event: ScheduledEvent) -> ScheduledEve
     if _is_skip_final(scope.runtime, event):
         return await commit_event(scope, event, event)
     return event
-
-
-async def _send_reminders(scope: GuildScope, event: ScheduledEvent) -> None:
-    """Notify the attendees who can see an event that it is about to start or has started."""
-    runtime, snapshot, last = scope.runtime, scope.snapshot, 0
-    channel = snapshot.channels.get(event.channel_id or 0)
-    if channel is None and event.channel_id is not None:
-        return
-    occurrence_id = current_occurrence(event).id
-    while batch := await runtime.metadata.attendees(
-        event.id, occurrence_id, REMINDER_BATCH_SIZE, after=last
-    ):
-        last, wall_ms = batch[-1].user_id, runtime.wall_ms()
-        preferences = await runtime.metadata.get_recipient_settings(
-            attendee.user_id for attendee in batch
-        )
-        events: list[EventReminder] = []
-        for attendance in batch:
-            member, own = (
-                snapshot.members.get(attendance.user_id),
-                preferences.get(attendance.user_id, _DEFAULT_PREFERENCES),
-            )
-            settings = own.settings.get(event.guild_id)
-            if member is None or (settings is not None and settings.mute_scheduled_events):
-                continue
-            if (
-                channel is None
-                or resolve_permissions(snapshot, member, channel, wall_ms) & P.VIEW_CHANNEL
-            ):
-                notice = _build_reminder(event, scope.guild.name, own, wall_ms)
-                events.append(EventReminder(attendance.user_id, event.id, notice))
-        scope.publish(events)
-
-
-def _build_reminder(
-    event: ScheduledEvent, guild_name: str, preferences: RecipientSettings, wall_ms: int
-) -> Notification:
-    """Build a reminder, which is silent during quiet hours and Do Not Disturb."""
-    texts, own = get_translations(preferences.locale), preferences.preferences
-    strings = texts.notifications
-    title, body = strings.hidden["reminder"], strings.event_started
-    if event.status != ACTIVE:
-        minutes = -((wall_ms - current_occurrence(event).start_ms) // 60_000)
-        body = pluralize(strings.event_soon, max(minutes, 1))
-    if own.show_text:
-        title = f"{event.name} · {guild_name}"
-    is_quiet = quiet_until(own.quiet_hours, own.time_zone, wall_ms // 60_000) is not None
-    return Notification(
-        tag=f"event{event.id}",
-        title=title,
-        body=body,
-        path=f"/events/{event.guild_id}/{event.id}",
-        kind="reminder",
-        at_ms=wall_ms,
-        silent=is_quiet or preferences.do_not_disturb,
-        guild_id=event.guild_id,
-        language=texts.language,
-    )

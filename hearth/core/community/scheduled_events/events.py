@@ -100,7 +100,7 @@ class AttendeeRemove(AttendeeAdd):
 
 @event("GUILD_SCHEDULED_EVENT_REMINDER", intent=USERS_ONLY_INTENT, to="user")
 class EventReminder(UserEvent):
-    """An event that the user attends starts soon, or has started."""
+    """An event that the user attends starts soon, has started, or was moved or canceled."""
 
     event_id: int
     notice: Notification

@@ -2,7 +2,7 @@
 import type { Pushed } from "../../core/notifications/pushed.ts";
 import { later } from "../../i18n/later.ts";
 import { hasPreferences, preferences } from "../../store/notifications/alerts.ts";
-import { plannedIn } from "../../store/community/planned.ts";
+import { eventName } from "../../store/community/planned.ts";
 import type { SavedMessage } from "../../store/messages/saved.ts";
 import { say } from "../../ui/toast.tsx";
 import { firstLine } from "../messages/markup/plainText.ts";
@@ -36,8 +36,8 @@ export interface EventReminder {
   sent_at?: number;
 }
 
-/** Show in the window that an event starts, and return its notification. */
+/** Show in the window that an event starts or has changed, and return its notification. */
 export function eventReminder({ guild_id, guild_scheduled_event_id: id, title, body, silent }: EventReminder): Pushed["notification"] {
-  say(`${plannedIn(guild_id).find((one) => one.id === id)?.name ?? title}: ${body}`);
+  say(`${eventName(id) ?? title}: ${body}`);
   return { title, body, silent, navigate: `/events/${guild_id}/${id}`, tag: `event${id}` };
 }

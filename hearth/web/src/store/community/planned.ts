@@ -10,11 +10,20 @@ const [planned, setPlanned] = createSignal<Planned[]>([]);
 
 export const plannedIn = (guildId: Id): Planned[] => planned().filter((one) => one.guild_id === guildId);
 
+/** The names of events that have left the list, because the notice of a cancellation arrives afterward. */
+const formerNames = new Map<Id, string>();
+
+export const eventName = (id: Id): string | undefined => planned().find((one) => one.id === id)?.name ?? formerNames.get(id);
+
 const eventsOf = (guild: Whole) => guild.guild_scheduled_events ?? [];
 const others = (guild: Whole) => planned().filter((one) => one.guild_id !== guild.id);
 const without = (event: Planned) => planned().filter((one) => one.id !== event.id);
+function remove(event: Planned): void {
+  formerNames.set(event.id, event.name);
+  setPlanned(without(event));
+}
 // Statuses above 2 are completed and cancelled.
-const put = (d: Planned) => setPlanned(d.status > 2 ? without(d) : [...without(d), d]);
+const put = (d: Planned) => (d.status > 2 ? remove(d) : setPlanned([...without(d), d]));
 /** Tell open lists that their numbers of attendees are old. */
 const touch = () => setPlanned((all) => [...all]);
 
@@ -24,7 +33,7 @@ export const reducers: Reducers = {
   GUILD_DELETE: (d: Whole) => setPlanned(others(d)),
   GUILD_SCHEDULED_EVENT_CREATE: put,
   GUILD_SCHEDULED_EVENT_UPDATE: put,
-  GUILD_SCHEDULED_EVENT_DELETE: (d: Planned) => setPlanned(without(d)),
+  GUILD_SCHEDULED_EVENT_DELETE: remove,
   GUILD_SCHEDULED_EVENT_USER_ADD: touch,
   GUILD_SCHEDULED_EVENT_USER_REMOVE: touch,
 };
