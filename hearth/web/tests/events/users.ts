@@ -44,6 +44,15 @@ function closeDmAsStranger(): void {
   receive("PRESENCE_UPDATE", { ...idle, status: "offline" });
 }
 
+function dropsFromOfflineCopy(lost: { id: string; type?: number }): Row {
+  return async ({ eventuallySets }) => {
+    const store = vi.spyOn(offlineCopy, "keepKnown");
+    await prepare();
+    receive("READY", ready());
+    await eventuallySets(lost, () => store.mock.lastCall?.[0].world.includes(`{"id":"${lost.id}"`), false);
+  };
+}
+
 export const userRows: Table = {
   "actions/users/strangers.ts": {
     async READY({ eventuallySets }) {
@@ -222,5 +231,7 @@ export const userRows: Table = {
       await prepare();
       await eventuallySets(ready({ guilds: [guild(NEW, { name: "Cave" })] }), () => store.mock.lastCall?.[0].world, expect.stringContaining("Cave"));
     },
+    GUILD_DELETE: dropsFromOfflineCopy({ id: GUILD }),
+    CHANNEL_DELETE: dropsFromOfflineCopy({ id: GROUP, type: 3 }),
   },
 };
