@@ -20,7 +20,7 @@ const commandOf = (button: Element): string => `${button.getAttribute("aria-pres
  */
 export function createPending(command: Accessor<unknown>): [Accessor<boolean>, (click: MouseEvent) => void] {
   const [pending, setPending] = createSignal<Promise<unknown>>();
-  createComputed(on(command, () => void setPending(undefined), { defer: true }));
+  createComputed(on(command, () => setPending(undefined), { defer: true }));
 
   function noteClick(click: MouseEvent): void {
     const button = click.currentTarget as HTMLButtonElement;

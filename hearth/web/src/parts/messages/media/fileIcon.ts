@@ -12,7 +12,12 @@ const EXTENSIONS: [IconName, string][] = [
   ["code", "c cpp cs css diff go h html java js json jsx kt lua patch php py rb rs sh sql swift toml tsx xml yaml yml"],
 ];
 
-const MEDIA_TYPES: Record<string, IconName> = { image: "picture", audio: "note", video: "camera", text: "document" };
+const MEDIA_TYPES = new Map<string, IconName>([
+  ["image", "picture"],
+  ["audio", "note"],
+  ["video", "camera"],
+  ["text", "document"],
+]);
 
 /** Return a file's icon. The extension comes first, because many files are uploaded without a specific media type. */
 export function fileIcon(file: Attachment): IconName {
@@ -21,5 +26,5 @@ export function fileIcon(file: Attachment): IconName {
   const listed = EXTENSIONS.find(([, list]) => list.split(" ").includes(extension));
   const mediaType = file.content_type?.split("/")[0] ?? "";
   if (listed) return listed[0];
-  return Object.hasOwn(MEDIA_TYPES, mediaType) ? MEDIA_TYPES[mediaType]! : "file";
+  return MEDIA_TYPES.get(mediaType) ?? "file";
 }
