@@ -82,6 +82,7 @@ FIELD_SOURCES = {
     "core/messages/search.ts": _SEARCH,
     "core/moderation/automod.ts": _AUTOMOD,
     "parts/guilds/channels/EditChannel.tsx": "dry_run_permissions",
+    "parts/threads/forum/ThreadSettings.tsx": "update_channel",
     "parts/moderation/members/ViewAs.tsx": "view_guild_as",
     "parts/moderation/retention/RetentionEditor.tsx": """
         preview_guild_retention preview_channel_retention preview_server_retention

@@ -83,7 +83,7 @@ const WAYS: Record<string, (noticed: boolean) => () => unknown> = {
   },
   "a poll": () => {
     render(() => <NewPoll channelId={TEXT} onClose={onClose} />);
-    for (const field of document.querySelectorAll<HTMLElement>("input[maxlength]")) type(field, "Yes");
+    document.querySelectorAll<HTMLElement>("input[maxlength]").forEach((field, index) => type(field, `Text ${index}`));
     return submit;
   },
   "a title": () => {

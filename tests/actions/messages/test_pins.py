@@ -66,7 +66,7 @@ async def test_pinning_and_unpinning_send_events(app: AppHarness, prefix: str):
     assert app.take_events() == [*PINNED, "MESSAGE_CREATE", "GUILD_AUDIT_LOG_ENTRY_CREATE"]
     pinned_at = "2027-01-15T08:16:40.000000+00:00"
     assert received[0].data(aggregate).pinned is True
-    assert received[2].data(aggregate) == {
+    assert received[1].data(aggregate) == {
         "channel_id": str(TEXT),
         "last_pin_timestamp": pinned_at,
         "guild_id": str(GUILD),
@@ -99,7 +99,7 @@ async def test_pinning_and_unpinning_send_events(app: AppHarness, prefix: str):
     received = [event for commit in app.commits for event in commit.events]
     assert app.take_events() == [*PINNED, "GUILD_AUDIT_LOG_ENTRY_CREATE"]
     assert received[0].data(aggregate).pinned is False
-    assert received[2].data(aggregate)["last_pin_timestamp"] is None
+    assert received[1].data(aggregate)["last_pin_timestamp"] is None
     assert received[2].data(aggregate).action_type == 75
     await app.call(f"{prefix}delete_pin", CAT, **at(message))
     assert app.take_events() == []

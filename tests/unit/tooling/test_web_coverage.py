@@ -10,6 +10,7 @@ from hearth.actions.threads import update as threads
 from hearth.core.guilds.channels import CHANNEL_SETTINGS
 from hearth.core.guilds.models import GUILD_SETTINGS
 from hearth.core.messages.models import USER_MESSAGE_TYPES, MessageType
+from tests.support.client_exceptions import FIELD_SOURCES
 from tests.support.paths import ROOT
 from tests.support.setting_effects import SETTINGS
 
@@ -44,6 +45,9 @@ def test_a_bare_word_is_no_control() -> None:
 )
 def test_each_setting_has_a_control(operation, settings, action: str, form: str) -> None:
     forms = [text for path in SOURCES.rglob("*.tsx") if f"{action}(" in (text := path.read_text())]
+    # A part of a form can leave the request to the form.
+    parts = [file for file, operations in FIELD_SOURCES.items() if operation in operations.split()]
+    forms += [(SOURCES / file).read_text() for file in parts]
     inert = " ".join((SETTINGS[operation].inert or {}).values()).split()
     missing = [
         name
