@@ -102,12 +102,13 @@ async def test_replayed_events_equal_live_ones(
     broker = None if setup == "hosted" else MemoryBroker(gateway_env.clock)
     async with in_process_cluster(gateway_env, tmp_path, broker) as cluster:
         worker = await cluster.add_worker()
-        remote = await worker.log_in(BOB)
+        # Bob is told of the deletions, and a lost event of his own makes him identify again.
+        remote = await worker.log_in(ANN)
 
         async def cut_off_leader() -> MemoryClient:
             """Return a session inside the leader, which alone gets the live events from now on."""
             client = MemoryClient(cluster.leader.gateway)
-            client.say((2, {"token": f"token{BOB}", "properties": {}}))
+            client.say((2, {"token": f"token{ANN}", "properties": {}}))
             await next_event(client, "READY")
             await worker.catch_up()
             cluster.leader.broker.blocks_publishing = True
