@@ -13,6 +13,14 @@ from hearth.core.voice import departures
 from hearth.core.voice.permissions import media_permissions
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, AppHarness
 from tests.support.actions.voice_states import WHERE, channel, grant, send_voice_state
+from tests.support.harness import wait_until
+
+
+async def settled_snapshot(app: AppHarness):
+    """Wait for the replica, because the message about a new speaker follows the response."""
+    own, replica = [await runtime.load_aggregate(GUILD) for runtime in (app.leader, app.entry)]
+    await wait_until(lambda: own.version == replica.version)
+    return await app.snapshot()
 
 
 async def host_stage(app: AppHarness) -> int:
@@ -37,16 +45,16 @@ async def time_out_bob_briefly(app: AppHarness) -> None:
 
 async def lose_connection(app: AppHarness, user_id: int) -> str:
     """Return the voice session that was lost."""
-    state = (await app.snapshot()).voice_states[user_id]
+    state = (await settled_snapshot(app)).voice_states[user_id]
     app.principals[0] = SYSTEM
     await app.call("leave_voice", 0, home_id=GUILD, user_id=user_id, session=state.session)
     return state.session_id
 
 
 async def is_live_after_check(app: AppHarness, channel_id: int, stage_id: int = 0) -> bool:
-    stage_id = stage_id or (await app.snapshot()).stages[channel_id].id
+    stage_id = stage_id or (await settled_snapshot(app)).stages[channel_id].id
     await app.call("close_abandoned_stage", 0, home_id=GUILD, stage_id=stage_id, user_id=ANN)
-    return channel_id in (await app.snapshot()).stages
+    return channel_id in (await settled_snapshot(app)).stages
 
 
 async def test_a_lone_host_returns_to_the_stage_as_a_speaker(
@@ -56,7 +64,7 @@ async def test_a_lone_host_returns_to_the_stage_as_a_speaker(
     lost = await lose_connection(app, ANN)
     assert await is_live_after_check(app, channel_id)
     await send_voice_state(app, ANN, channel_id, "reloaded", rejoin_session_id=lost)
-    assert not (await app.snapshot()).voice_states[ANN].suppress
+    assert not (await settled_snapshot(app)).voice_states[ANN].suppress
     monkeypatch.setattr(departures, "RECONNECT_GRACE_S", 0.0)
     assert await is_live_after_check(app, channel_id)
 
@@ -85,7 +93,7 @@ async def test_a_stage_closes_by_itself_if_nobody_returns(
     await send_voice_state(app, BOB, None)
     monkeypatch.setattr(departures, "RECONNECT_GRACE_S", 0.0)
     async with asyncio.timeout(20):
-        while channel_id in (await app.snapshot()).stages:  # noqa: ASYNC110
+        while channel_id in (await settled_snapshot(app)).stages:  # noqa: ASYNC110
             await asyncio.sleep(0.01)
 
 
@@ -102,7 +110,7 @@ async def test_a_stage_waits_for_nobody_who_will_stay_away(app: AppHarness, end:
         await lose_connection(app, ANN)
         await app.call("delete_channel", ANN, channel_id=channel_id)
         assert not await is_live_after_check(app, channel_id)
-    assert (await app.snapshot()).stages == {}
+    assert (await settled_snapshot(app)).stages == {}
 
 
 async def test_ending_a_stage_silences_only_its_own_speakers(app: AppHarness) -> None:
@@ -113,7 +121,7 @@ async def test_ending_a_stage_silences_only_its_own_speakers(app: AppHarness) ->
     await app.call("delete_stage_instance", ANN, channel_id=channel_id)
     # The invitation has ended too.
     await app.call("update_self_voice_state", BOB, {"request_to_speak_timestamp": None}, **WHERE)
-    snapshot = await app.snapshot()
+    snapshot = await settled_snapshot(app)
     states = snapshot.voice_states.values()
     heard = [each.user_id for each in states if media_permissions(snapshot, each, 0)[0]]
     assert heard == [CAT]
@@ -131,9 +139,9 @@ async def test_joining_from_a_second_tab_keeps_the_role(app: AppHarness, role: s
         await app.call("update_voice_state", ANN, {"suppress": False}, user_id=BOB, **WHERE)
     elif role == "speaker":
         await make_bob_a_speaker(app)
-    before = (await app.snapshot()).voice_states[BOB]
+    before = (await settled_snapshot(app)).voice_states[BOB]
     await send_voice_state(app, BOB, channel_id, "second tab")
-    snapshot = await app.snapshot()
+    snapshot = await settled_snapshot(app)
     after = snapshot.voice_states[BOB]
     assert media_permissions(snapshot, after, 0)[0] is (role == "speaker")
     assert after.request_to_speak_ms == before.request_to_speak_ms
@@ -160,7 +168,7 @@ async def test_an_absent_speaker_loses_the_place_to_a_sanction_that_has_ended(
         await app.call("set_channel_permission_overwrite", ANN, deny, **overwrite)
         await app.call("delete_channel_permission_overwrite", ANN, **overwrite)
     await send_voice_state(app, BOB, channel_id, "reloaded", rejoin_session_id=lost)
-    assert (await app.snapshot()).voice_states[BOB].suppress is (sanction != "none")
+    assert (await settled_snapshot(app)).voice_states[BOB].suppress is (sanction != "none")
 
 
 async def test_a_timeout_ends_the_admission_of_an_absent_user(app: AppHarness) -> None:
