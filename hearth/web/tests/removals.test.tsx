@@ -1,5 +1,5 @@
 // @vitest-environment happy-dom
-// Someone who loses a group, a community or an edited role learns of it once, on any page.
+// Someone who loses a group, a community or an edited role learns of it on any page.
 import { cleanup, render, screen } from "@solidjs/testing-library";
 import { afterEach, expect, test } from "vitest";
 import type { Role } from "../src/core/api/types.ts";
@@ -29,18 +29,19 @@ test("losing a group gives a notice, and leaving one doesn't", async () => {
   expect(notices.map((notice) => notice.textContent)).toEqual(["You're no longer in Potters"]);
 });
 
+// A more urgent banner can hide the moderation notice.
 test.each([
-  ["kicked", 0],
-  ["banned", 0],
-  ["deleted", 1],
-])("only a removal without a moderation notice has a toast: %s", (removal, count) => {
+  ["kicked", "new invite"],
+  ["banned", "unbans you"],
+  ["deleted", "Nobody can open"],
+])("losing a community has a toast: %s", (removal, words) => {
   logIn();
   const { container } = render(() => {
     tellOfRemovals();
     return <Toasts />;
   });
   receive("GUILD_DELETE", { id: GUILD, removal });
-  expect(container.textContent?.match(/new invite|unbans you|Nobody can open/g) ?? []).toHaveLength(count);
+  expect(container.textContent).toContain(words);
 });
 
 test("the deletion of a role with unsaved changes is explained, unless it was the user's own", () => {

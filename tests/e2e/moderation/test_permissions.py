@@ -164,7 +164,7 @@ async def test_a_member_loses_a_categorys_channels_and_then_the_community(
     await bob.page.get_by_role("link", name="Home").click()
     bob_id = (await clients("bob").get("/users/@me")).body["id"]
     await ann.delete(f"/guilds/{guild}/members/{bob_id}")
-    await expect(bob.page.get_by_text("A moderator kicked you from Den.")).to_be_visible()
+    await expect(bob.page.get_by_text("You were removed from Den.")).to_be_visible()
     await expect(bob.page.get_by_role("link", name="Den")).to_have_count(0)
     assert reader.faults == bob.faults == []
 

@@ -11,9 +11,7 @@ import { lost } from "../../i18n/lost.ts";
 function tell(id: Id, name: string): void {
   const removal = removalOf(id);
   if (!removal) return say(shell.removed({ name }), true);
-  // A kick or ban has a moderation notice, which also gives the reason.
-  if (removal !== "deleted") return;
-  const { title, why } = lost.removal.deleted;
+  const { title, why } = lost.removal[removal];
   say(`${title({ name })}. ${why}`, true);
 }
 
