@@ -1,0 +1,73 @@
+"""Times each feature through each interface, at a usual size and at ten times that."""
+
+import secrets
+import time
+from collections.abc import Sequence
+
+import click
+
+from perf.support.harness import progress
+from perf.support.registry import Result, Scale, scenario
+from perf.support.wide.report import RANKINGS, Rows, format_rankings, rank
+from perf.support.wide.rows import Part, Run
+
+PARTS: dict[str, Part] = {}
+"""The interfaces, by the names that select them."""
+
+WORST = 12
+"""How many cases each ranking lists."""
+
+MAX_GROWTH, MAX_STALL_MS = 12, 50
+
+
+def measure(run: Run, parts: Sequence[str], count: int = WORST) -> Rows:
+    """Run these parts, and print their worst cases."""
+    progress(f"  seed {run.seed}")
+    rows: Rows = {}
+    for part in parts:
+        began = time.monotonic()
+        rows[part] = list(PARTS[part](run))
+        progress(f"  {part}: {len(rows[part])} cases in {time.monotonic() - began:.0f} s")
+    print(*format_rankings(rows, count), sep="\n", flush=True)
+    return rows
+
+
+def _new_seed() -> int:
+    return secrets.randbelow(1_000_000)
+
+
+def _worst(key: str, rows: Rows, ranking: str, goal: float) -> Result:
+    """Return the figure of the worst case, and name the five worst."""
+    value_of = RANKINGS[ranking]
+    worst = rank(rows, value_of)[:5]
+    value = value_of(worst[0])
+    detail = {row.name: round(value_of(row), 1) for row in worst}
+    return Result(key, f"{value:.1f}; {worst[0].name}", f"≤ {goal}", value <= goal, detail)
+
+
+@scenario(rounds=1)
+def wide(scale: Scale) -> list[Result]:
+    """Run all parts."""
+    rows = measure(Run(_new_seed(), scale.quick), [*PARTS])
+    # A page's main thread holds up nobody else.
+    of_server = {part: rows[part] for part in rows if part != "client"}
+    return [
+        _worst("wide.cpu", rows, "Growth in CPU", MAX_GROWTH),
+        _worst("wide.memory", rows, "Growth in memory", MAX_GROWTH),
+        _worst("wide.stall", of_server, "Longest stall", MAX_STALL_MS),
+    ]
+
+
+@click.command()
+@click.argument("parts", nargs=-1, type=click.Choice([*PARTS]))
+@click.option("-k", "pattern", default="", help="A regular expression for the cases' names.")
+@click.option("--seed", type=int, default=_new_seed, help="Repeat the data of an earlier run.")
+@click.option("--worst", default=WORST, help="How many cases each ranking lists.")
+@click.option("--quick", is_flag=True, help="Run only a few cases.")
+def main(parts: tuple[str, ...], pattern: str, seed: int, worst: int, quick: bool) -> None:
+    """Measure some PARTS, or all, and record nothing."""
+    measure(Run(seed, quick, pattern), parts or [*PARTS], worst)
+
+
+if __name__ == "__main__":
+    main()
