@@ -39,8 +39,20 @@ def load_config(
         raise click.ClickException(_advise(str(error), config)) from None
     if (unreachable := find_loopback_settings(values)) and container_networks():
         warnings += unreachable
+    if loaded.outside.proxy is None and (variable := _find_proxy_variable()):
+        warnings.append(
+            f"{variable} applies only to buckets. If link previews, feeds, push notifications and"
+            " other requests need the proxy too, set outside.proxy."
+        )
     advice = tuple(_advise(warning, config) for warning in warnings)
     return replace(loaded, source=ConfigSource(config, names, warnings=advice))
+
+
+def _find_proxy_variable() -> str | None:
+    for name, value in sorted(os.environ.items()):
+        if value and name.upper() in ("HTTPS_PROXY", "HTTP_PROXY", "ALL_PROXY"):
+            return name
+    return None
 
 
 def load_explicit_values(

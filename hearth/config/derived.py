@@ -1,4 +1,4 @@
-"""Derives settings from `tls.names` and from the setup page's choice."""
+"""Derives settings from `tls.names`, from `mail.port` and from the setup page's choice."""
 
 from pathlib import Path
 from typing import Any
@@ -18,6 +18,9 @@ ISSUED_CERT_FILE = "tls/server.pem"
 
 SETUP_CHOICE_FILE = "tls/setup.toml"
 """File in the data directory with the settings that the setup page has chosen."""
+
+IMPLICIT_TLS_MAIL_PORTS = (465, 2465)
+"""The port of RFC 8314, and the alternative that Amazon SES and Resend offer."""
 
 
 def get_data_dir(values: ConfigValues) -> Path:
@@ -129,3 +132,9 @@ def derive_from_names(values: ConfigValues) -> None:
     ports = [int(port) for _, _, port in addresses if port.isdecimal()] or [443]
     if port := 443 if 443 in ports else ports[0]:
         http.setdefault("public_url", format_origin("https", tls["names"][0], port))
+
+
+def derive_mail_tls(mail: dict[str, Any]) -> None:
+    """Add the encryption that the port implies, unless one is set."""
+    if mail.get("port") in IMPLICIT_TLS_MAIL_PORTS:
+        mail.setdefault("tls", "tls")

@@ -214,6 +214,7 @@ def build_config(values: ConfigValues) -> Config:
     if problem := derived.check_tls_names(values):
         raise ConfigError(problem)
     derived.derive_from_names(values)
+    derived.derive_mail_tls(values["mail"])
     sections = {name: kind(**values[name]) for name, kind in SECTIONS.items()}
     return Config(**sections, sso=values["sso"])  # pyright: ignore[reportArgumentType]
 

@@ -699,10 +699,9 @@ class OutboundConfig(Struct, frozen=True, kw_only=True):
     Any member can make Hearth send requests to the hosts in this list."""
 
     proxy: Origin | None = None
-    """The HTTP proxy for these requests, if your network has one. The proxy then resolves names and
-    decides which hosts can be reached. Certificate orders, update checks, imports and single
-    sign-on use it too. Buckets are often internal, so they follow the environment variables
-    `HTTPS_PROXY` and `NO_PROXY` instead."""
+    """The [HTTP proxy](../operate/external-services.md#outbound-proxy) for these requests, if your
+    network has one. Certificate orders, update checks, imports and single sign-on use it too. Hosts
+    in the environment variable `NO_PROXY` are reached directly."""
 
 
 class PreviewsConfig(Struct, frozen=True, kw_only=True):
@@ -816,9 +815,9 @@ class EmailConfig(Struct, frozen=True, kw_only=True):
     """
 
     tls: Literal["starttls", "tls", "none"] = "starttls"
-    """Connection security. `starttls` upgrades a plain connection, and `tls` uses implicit TLS. Use
-    `none` only for an SMTP server on this machine. The certificate must be valid for the name in
-    `server`.
+    """Connection security. `starttls` upgrades a plain connection, and `tls` uses implicit TLS,
+    which is the default with port 465. Use `none` only for an SMTP server on this machine. The
+    certificate must be valid for the name in `server`.
     """
 
     user: SmtpUser | None = None

@@ -4,6 +4,7 @@ Settings are named `section.key`. None of them may name an executable, a signing
 Hearth reads.
 """
 
+from collections import defaultdict
 from collections.abc import Collection, Mapping
 from typing import Any, cast
 
@@ -11,6 +12,7 @@ import msgspec
 from msgspec.structs import FieldInfo, replace
 
 from hearth.config.convert import convert_value
+from hearth.config.derived import derive_mail_tls
 from hearth.config.refusals import explain_refusal
 from hearth.config.sections import SECTIONS, Config
 
@@ -135,9 +137,13 @@ def apply_stored(config: Config, stored: Mapping[str, Any]) -> tuple[Config, dic
         if values.get(name) and not values.get(needed, get_setting(config, needed)):
             del values[name]
             errors.setdefault(needed, message)
+    sections = defaultdict[str, dict[str, Any]](dict)
     for name, value in values.items():
         section, _, key = name.partition(".")
-        config = replace(config, **{section: replace(getattr(config, section), **{key: value})})
+        sections[section][key] = value
+    derive_mail_tls(sections["mail"])
+    for section, changes in sections.items():
+        config = replace(config, **{section: replace(getattr(config, section), **changes)})
     return replace(config, source=replace(config.source, stored=frozenset(values))), errors
 
 

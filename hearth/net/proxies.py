@@ -2,8 +2,10 @@
 
 import ipaddress
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from functools import lru_cache
+
+from hearth.util.shared_uplink import is_lan_address
 
 FORWARDED_FOR = "X-Forwarded-For"
 FORWARDED_PROTO = "X-Forwarded-Proto"
@@ -17,10 +19,14 @@ _MAX_CACHED = 10_000
 class TrustedProxies:
     """The trusted proxies: addresses, networks, and `unix` for all clients of Unix sockets.
 
-    Addresses are text, and "" stands for a Unix socket. Headers from other peers are ignored.
+    Addresses are text, and "" stands for a Unix socket. Headers from other peers are ignored,
+    and `on_untrusted` gets the address of each local one that forwards a request.
     """
 
-    def __init__(self, trusted: Iterable[str] = ()) -> None:
+    def __init__(
+        self, trusted: Iterable[str] = (), on_untrusted: Callable[[str], None] = lambda _: None
+    ) -> None:
+        self._on_untrusted = on_untrusted
         networks = [text for text in trusted if text != "unix"]
         self._unix = len(networks) < len(tuple(trusted))
         self._networks = [ipaddress.ip_network(text) for text in networks]
@@ -43,16 +49,17 @@ class TrustedProxies:
         Each proxy appends the address of its own client. Everything left of the first unknown
         address can be invented, so the search ends there, or at text that is not an address.
         """
-        if not self.trusts(peer):
+        if FORWARDED_FOR not in headers:
             return peer
-        hops = _joined_header(headers, FORWARDED_FOR).split(",")
-        for text in reversed(hops):
+        for text in reversed(_joined_header(headers, FORWARDED_FOR).split(",")):
+            if not self.trusts(peer):
+                if is_lan_address(peer):  # Anybody on the internet could send the header.
+                    self._on_untrusted(peer)
+                break
             ip = _parse_ip(_without_port(text.strip()))
             if ip is None:
                 break
             peer = str(ip)
-            if not self.trusts(peer):
-                break
         return peer
 
     def origin(self, peer: str, headers: Mapping[str, str], scheme: str, host: str) -> str:

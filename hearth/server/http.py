@@ -24,6 +24,8 @@ from hearth.runtime.runtime import Runtime
 from hearth.server.jobs import (
     DAY_S,
 )
+from hearth.server.operator.proxy_alert import UntrustedProxyAlert
+from hearth.server.operator.service_alerts import alert_reporter
 from hearth.server.tls.https import create_trust_page
 from hearth.server.workers.supervisor import Worker
 from hearth.util.hosts import split_host_port
@@ -59,7 +61,8 @@ def create_http_server(
 ) -> tuple[HttpApp, HttpServer]:
     """Create the HTTP app, and the server that feeds it requests."""
     http = config.http
-    proxies = TrustedProxies(http.trusted_proxies)
+    proxy_alert = UntrustedProxyAlert(alert_reporter(runtime, "proxy"))
+    proxies = TrustedProxies(http.trusted_proxies, on_untrusted=proxy_alert.record)
     requests = None if worker is None else worker.requests
     sessions = None if worker is None else worker.sessions
 

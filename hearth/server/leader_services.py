@@ -27,7 +27,7 @@ from hearth.server.metrics import register_store_metrics, register_worker_metric
 from hearth.server.notifications.email import configure_email, start_email_jobs
 from hearth.server.notifications.push import configure_push
 from hearth.server.operator.maintenance import MaintenanceService
-from hearth.server.operator.service_alerts import watch_services
+from hearth.server.operator.service_alerts import alert_reporter, watch_services
 from hearth.server.operator.service_probes import run_probes
 from hearth.server.operator.stored_settings import get_live_settings
 from hearth.server.optional_steps import optional_step, run_optional
@@ -60,6 +60,7 @@ class LeaderServices:
         config = self.config = self._settings.config  # Includes the values saved in the console.
         record_addresses(config)
         configure_email(config, runtime)
+        alert_reporter(runtime, "proxy")(None)  # The trusted proxies may have changed.
         runtime.auth.sso_providers.update(create_sso_providers(config, runtime.clock))
         gateway = self.gateway = Gateway(runtime, scale=config.limits.scale)
         self._settings.hooks.append(lambda before, after: gateway.rescale(after.limits.scale))

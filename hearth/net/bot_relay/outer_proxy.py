@@ -1,8 +1,6 @@
 """The operator's own proxy: its environment variables, and connections through SOCKS5."""
 
 import asyncio
-import ipaddress
-import re
 import socket
 import urllib.request
 from contextlib import suppress
@@ -11,7 +9,8 @@ from python_socks import ProxyError, ProxyType
 from python_socks.async_.asyncio import Proxy
 from yarl import URL
 
-from hearth.util.hosts import is_in_domain, loopback_address, parse_ip
+from hearth.util.hosts import loopback_address
+from hearth.util.no_proxy import is_exempt, read_exemptions
 
 SOCKS_SCHEMES = "socks", "socks5", "socks5h"
 SOCKS_PORT = 1080
@@ -26,11 +25,10 @@ def find_outer_proxy(target: URL) -> URL | None:
     settings = urllib.request.getproxies()
     key = target.scheme if target.scheme in settings else "all"
     value = settings.get(key, "").strip()
-    exceptions = settings.get("no", "").replace(",", " ").split()
     if (
         not value
         or loopback_address(target.raw_host or "")
-        or any(_is_exempt(target, exception) for exception in exceptions)
+        or any(is_exempt(target, exemption) for exemption in read_exemptions())
     ):
         return None
     with suppress(ValueError):
@@ -41,23 +39,6 @@ def find_outer_proxy(target: URL) -> URL | None:
         f"The relay cannot use the proxy in {key.upper()}_PROXY or {key}_proxy. Set an http://,"
         " https:// or socks5:// URL, and percent-encode special characters in its password."
     )
-
-
-def _is_exempt(target: URL, exception: str) -> bool:
-    """Return whether an entry of NO_PROXY covers a URL: `*`, a domain, an address or a network."""
-    name = exception.lower()
-    if match := re.fullmatch(r"(\[.*\]|[^:]*):(\d+)", name):
-        if int(match[2]) != target.port:
-            return False
-        name = match[1]
-    if name == "*":
-        return True
-    if (address := parse_ip(target.raw_host or "")) is None:
-        return is_in_domain((target.raw_host or "").rstrip("."), name.strip("*."))
-    try:
-        return address in ipaddress.ip_network(name.strip("[]"), strict=False)
-    except ValueError:
-        return False
 
 
 class _Credential(str):

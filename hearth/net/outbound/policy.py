@@ -5,7 +5,9 @@ through `OutboundPolicy.create_session`.
 """
 
 import asyncio
+import re
 import socket
+import time
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from ipaddress import IPv4Address, IPv6Address, ip_address, ip_network
@@ -24,7 +26,10 @@ from aiohttp import (
 from aiohttp.abc import AbstractResolver, ResolveResult
 from yarl import URL
 
+from hearth.core.caches import BoundedDict
 from hearth.net.outbound.trust import SYSTEM_TRUST
+from hearth.util.hosts import is_private
+from hearth.util.no_proxy import is_exempt, read_exemptions
 
 DEFAULT_PORTS = (80, 443)
 """The ports allowed for hosts that are not on the allowlist."""
@@ -37,6 +42,13 @@ _NAT64 = ip_network("64:ff9b::/96")
 
 MAX_LOOKUPS = 64
 """Maximum number of concurrent DNS lookups. Each uses a thread."""
+
+PROXIED_LOOKUP_WAIT_S = 2.0
+"""How long a proxied request waits for its lookup. Behind a proxy, DNS may never answer."""
+
+PROXIED_LOOKUP_TTL_S = 60.0
+
+MAX_PROXIED_LOOKUPS = 1000
 
 
 class BlockedHostError(ClientError):
@@ -90,8 +102,7 @@ class OutboundPolicy:
     """Allows requests only to public hosts and to those on the operator's allowlist.
 
     `allowed` entries are `HOST` (ports 80 and 443) or `HOST:PORT`. `blocked` lists domains,
-    including their subdomains. With a `proxy`, the proxy resolves hostnames and is responsible for
-    filtering them.
+    including their subdomains. The same rules apply through a `proxy`.
     """
 
     def __init__(
@@ -109,6 +120,10 @@ class OutboundPolicy:
         self._lookups = 0
         self._blocked = tuple(f".{URL(f'http://{entry}').raw_host}" for entry in blocked)
         self._proxy = None if proxy is None else URL(proxy)
+        self._exemptions = [] if proxy is None else read_exemptions()
+        self._proxied_lookups = BoundedDict[str, tuple[float, asyncio.Future[list[str]]]](
+            MAX_PROXIED_LOOKUPS
+        )
 
     def create_session(
         self, *, connections: int = 100, dns_ttl_s: int = 10, **options: Any
@@ -146,17 +161,20 @@ class OutboundPolicy:
             return
         if port not in DEFAULT_PORTS:
             raise BlockedHostError(f"Port {port} is not allowed.")
+        if self._is_proxy(host, port):
+            raise BlockedHostError(f"{host} is the outbound proxy.")
         if _is_numeric(host) and not is_public_address(host):
             raise BlockedHostError(f"{host} is not a public address.")
 
     async def resolve(self, host: str, port: int) -> list[str]:
         """Return the IP addresses of a host; `BlockedHostError` if one of them is internal."""
         addresses = await self._resolve_in_thread(host)
-        if self._proxy is not None and (host, port) == (self._proxy.raw_host, self._proxy.port):
-            return addresses
-        if (host, port) not in self._allowed and not all(map(is_public_address, addresses)):
-            raise BlockedHostError(f"{host} has an address that is not public.")
+        if not self._is_proxy(host, port) and (host, port) not in self._allowed:
+            _require_public(host, addresses)
         return addresses
+
+    def _is_proxy(self, host: str, port: int | None) -> bool:
+        return self._proxy is not None and (host, port) == (self._proxy.raw_host, self._proxy.port)
 
     def _resolve_in_thread(self, host: str) -> asyncio.Future[list[str]]:
         """Resolve a host in a dedicated daemon thread.
@@ -195,8 +213,56 @@ class OutboundPolicy:
     async def _check_request(
         self, request: ClientRequest, send: ClientHandlerType
     ) -> ClientResponse:
-        self.check_url(request.url)
+        url = request.url
+        self.check_url(url)
+        if self._bypasses_proxy(url):
+            request.update_proxy(proxy=None, proxy_auth=None, proxy_headers=None)
+        elif self._proxy is not None and not self.is_allowlisted(url):
+            await self._check_proxied_host(request.host)
         return await send(request)
+
+    def _bypasses_proxy(self, url: URL) -> bool:
+        # A blanket `*` must not reveal the server's address to every site that a member links to.
+        return any(
+            is_exempt(url, exemption) and (exemption != "*" or self.is_allowlisted(url))
+            for exemption in self._exemptions
+        )
+
+    async def _check_proxied_host(self, host: str) -> None:
+        """Raise `BlockedHostError` for an internal host, which the proxy might connect to.
+
+        A public name that this machine can't resolve passes, because many networks leave all
+        outside names to their proxy.
+        """
+        if _is_numeric(host):
+            return
+        name = host.rstrip(".")
+        if "." not in name or is_private(name):
+            raise BlockedHostError(f"{host} is not a public name.")
+        now = time.monotonic()
+        started_at, lookup = self._proxied_lookups.get(host, (now, None))
+        if lookup is None or now - started_at > PROXIED_LOOKUP_TTL_S:
+            if self._lookups >= MAX_LOOKUPS:
+                raise BlockedHostError("Too many host names are being looked up.")
+            started_at, lookup = now, self._resolve_in_thread(host)
+            # Otherwise, asyncio would log a failure that comes after the wait.
+            lookup.add_done_callback(lambda done: done.exception())
+            self._proxied_lookups[host] = started_at, lookup
+        await asyncio.wait([lookup], timeout=started_at + PROXIED_LOOKUP_WAIT_S - now)
+        if lookup.done() and lookup.exception() is None:
+            _require_public(host, lookup.result())
+
+
+async def follow_no_proxy(request: ClientRequest, send: ClientHandlerType) -> ClientResponse:
+    """Honor `NO_PROXY` in a session without a policy, for URLs from the config file."""
+    if any(is_exempt(request.url, exemption) for exemption in read_exemptions()):
+        request.update_proxy(proxy=None, proxy_auth=None, proxy_headers=None)
+    return await send(request)
+
+
+def _require_public(host: str, addresses: list[str]) -> None:
+    if not all(map(is_public_address, addresses)):
+        raise BlockedHostError(f"{host} has an address that is not public.")
 
 
 class _Resolver(AbstractResolver):
@@ -225,8 +291,9 @@ class _Resolver(AbstractResolver):
 
 
 def _is_numeric(host: str) -> bool:
-    """Return whether a host is an IP address, or a short form of one such as `127.1`.
+    """Return whether a host is an IP address, or a short form of one such as `127.1` or `0x7f.1`.
 
-    aiohttp does not resolve such hosts, so nothing else checks them.
+    aiohttp does not resolve all such hosts, and a proxy may accept more forms than this machine.
     """
-    return ":" in host or host.replace(".", "").isdigit()
+    last_label = host.rstrip(".").rpartition(".")[2]
+    return ":" in host or re.fullmatch(r"\d+|0x[0-9a-f]*", last_label) is not None

@@ -17,7 +17,7 @@ from aiohttp import (
 )
 
 from hearth.core.operator.versions import find_latest_release
-from hearth.net.outbound.policy import BlockedHostError, OutboundPolicy
+from hearth.net.outbound.policy import BlockedHostError, OutboundPolicy, follow_no_proxy
 from hearth.net.outbound.trust import SYSTEM_TRUST
 
 TIMEOUT_S = 15.0
@@ -124,7 +124,7 @@ def _create_session(route: PolicyOrProxy, timeout_s: float) -> ClientSession:
         return route.create_session(headers=_HEADERS, timeout=timeout)
     return ClientSession(
         connector=TCPConnector(ssl=SYSTEM_TRUST.context),
-        middlewares=(SYSTEM_TRUST.middleware,),
+        middlewares=(follow_no_proxy, SYSTEM_TRUST.middleware),
         headers=_HEADERS,
         timeout=timeout,
         cookie_jar=DummyCookieJar(),

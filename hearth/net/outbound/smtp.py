@@ -315,7 +315,14 @@ class SmtpMailer:
             return f'{endpoint} does not use implicit TLS. Set mail.tls to "starttls".'
         if any(isinstance(cause, socket.gaierror) for cause in causes):
             return f"Cannot resolve {settings.server}. Check mail.server."
-        if any(isinstance(cause, TimeoutError) for cause in causes):
+        has_timed_out = any(isinstance(cause, TimeoutError) for cause in causes)
+        # A server that waits for a TLS handshake accepts the connection, and stays silent.
+        if has_timed_out and settings.tls != "tls" and "ready message" in str(error):
+            return (
+                f'{endpoint} sends no greeting. If it expects SSL or TLS, set mail.tls to "tls".'
+                " Otherwise, check mail.port."
+            )
+        if has_timed_out:
             return (
                 f"{endpoint} is not responding. Check mail.server, mail.port and mail.tls, and"
                 " whether a firewall blocks the port."

@@ -17,7 +17,7 @@ from hearth.store.metadata import SqlMetadataStore
 BUCKET_KEYS = [f"bucket-{each}" for each in ("read", "write", "list", "delete")]
 
 ALERT_KEYS = frozenset(
-    ["mail", "database", "cassandra", "valkey", "sso", "voice-addresses", *BUCKET_KEYS]
+    ["mail", "database", "cassandra", "valkey", "sso", "proxy", "voice-addresses", *BUCKET_KEYS]
     + [f"push-{each}" for each in (*PROVIDER_DOMAINS, "firebase", "local")]
 )
 """The keys of these alerts."""

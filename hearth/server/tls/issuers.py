@@ -14,6 +14,7 @@ from cryptography import x509
 from hearth import __version__
 from hearth.config import Config
 from hearth.core.ports.clock import Clock
+from hearth.net.outbound.policy import follow_no_proxy
 from hearth.net.rest.trust_page import CA_FILE
 from hearth.net.tls import x509_util
 from hearth.net.tls.acme import AcmeClient, AcmeError, ChallengeError
@@ -147,6 +148,7 @@ class AcmeIssuer:
                     headers={"User-Agent": f"hearth/{__version__}"},
                     timeout=aiohttp.ClientTimeout(total=REQUEST_TIMEOUT_S),
                     proxy=self._config.outside.proxy,
+                    middlewares=(follow_no_proxy,),
                 ) as http,
             ):
                 yield AcmeClient(http, self.name, key)
@@ -159,7 +161,7 @@ class AcmeIssuer:
         except (aiohttp.ClientHttpProxyError, aiohttp.ClientProxyConnectionError):
             raise IssuanceError(
                 f"The certificate authority {self._host} cannot be reached through the proxy.",
-                "Check outside.proxy, and let the proxy connect to this host.",
+                "Check outside.proxy. Let the proxy connect to this host, or add it to NO_PROXY.",
             ) from None
         except (aiohttp.ClientError, TimeoutError) as error:
             raise IssuanceError(

@@ -118,6 +118,15 @@ async def test_hearth_logs_in_after_starttls(tmp_path: Path) -> None:
         assert len(box.letters) == 1
 
 
+async def test_a_port_that_waits_for_tls_is_explained(monkeypatch) -> None:
+    monkeypatch.setattr("hearth.net.outbound.smtp.CONNECT_TIMEOUT_S", 0.2)
+    with socket() as silent:
+        silent.bind(("127.0.0.1", 0))
+        silent.listen()
+        sent = await smtp_at(silent.getsockname()[1], tls="starttls").send(HELLO)
+    assert 'set mail.tls to "tls"' in sent.reason
+
+
 async def test_each_failure_is_explained(box: Mailbox, tmp_path: Path) -> None:
     # A port that is bound and does not listen rejects connections, and stays the test's own.
     closed = socket()

@@ -8,6 +8,7 @@ import pytest
 from hearth.commands.doctor.cassandra import check_messages
 from hearth.commands.doctor.postgres import check_database
 from hearth.core.ports.errors import StorageOpenError
+from hearth.server.operator.proxy_alert import FIRST_ALERT_REQUESTS
 from hearth.store.cassandra.connection import CassandraConnection
 from hearth.store.cassandra.url import parse_cassandra_url
 from tests.support.fork_server import override_constants
@@ -32,6 +33,22 @@ async def alert(server: Server, key: str) -> str:
 
     await wait_until(lambda: f"alert key={key}:" in server.log.read_text() and bool(texts()))
     return texts()[0]
+
+
+async def test_an_untrusted_proxy_is_named_until_it_is_trusted(tmp_path: Path) -> None:
+    server = Server(tmp_path / "data", HEARTH_SERVER_WORKERS="2").start()
+    ann = server.create_user("ann")
+    try:
+        for _ in range(3 * FIRST_ALERT_REQUESTS):
+            await ann.get("/gateway", headers={"X-Forwarded-For": "198.51.100.1"})
+        assert "127.0.0.1" in await alert(server, "proxy")
+        server.stop()
+        server.env["HEARTH_HTTP_TRUSTED_PROXIES"] = "127.0.0.1"
+        server.start()
+        await wait_until(lambda: "proxy" not in str(server.admin_call("list_alerts")["alerts"]))
+    finally:
+        await ann.close()
+        server.stop()
 
 
 async def test_postgres_valkey_and_a_login_provider(tmp_path: Path) -> None:

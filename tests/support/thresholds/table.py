@@ -136,7 +136,8 @@ OTHER_NUMBERS = {
     """,
     "It limits concurrency or retries. What has to wait takes the same path later.": """
         *CONCURREN* *_RETRIES *_ATTEMPTS *_ROUNDS *.MAX_IN_FLIGHT *.MAX_ERRORS *.BACKLOG
-        *.MAX_HANDSHAKES *.MAX_LOOKUPS *.MAX_READERS *.MAX_SILENT_CHECKS *._MAX_IDLE_READS
+        *.MAX_HANDSHAKES *.MAX_LOOKUPS *.MAX_PROXIED_LOOKUPS
+        *.MAX_READERS *.MAX_SILENT_CHECKS *._MAX_IDLE_READS
         *._CANCEL_STEPS *.MAX_INDEX_BACKLOG *.SWEEP_HEARTBEATS *.MAX_RETRANSMITTED
     """,
     "It is part of a protocol, a stored format or a program other than the server.": """

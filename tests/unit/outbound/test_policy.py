@@ -2,10 +2,12 @@
 
 import subprocess
 import sys
+import threading
 from collections.abc import AsyncIterator
 
 import pytest
 from aiohttp import ClientSession, web
+from aiohttp.test_utils import RawTestServer
 from yarl import URL
 
 from hearth.net.outbound import policy
@@ -184,18 +186,89 @@ async def test_a_redirect_is_checked_like_the_first_address(
                 await _get(client, start, f"http://{host}:{other}/")
 
 
-async def test_a_proxy_gets_all_requests(site: int):
-    async def forward(request: web.BaseRequest) -> web.Response:
-        return web.Response(text=f"{request.method} {request.raw_path}")
+@pytest.fixture
+async def proxy() -> AsyncIterator[str]:
+    """A proxy that connects to nothing, and answers each request itself."""
 
-    proxy = web.ServerRunner(web.Server(forward))
-    await proxy.setup()
-    await web.TCPSite(proxy, "127.0.0.1", 0).start()
-    outside = OutboundPolicy(
-        proxy=f"http://127.0.0.1:{proxy.addresses[0][1]}", resolve_host=lambda host: ["127.0.0.1"]
-    )
-    async with outside.create_session() as client:
-        assert await _get(client, "http://a.example/b") == "GET http://a.example/b?to="
+    async def answer(request: web.BaseRequest) -> web.Response:
+        return web.Response(text="proxied")
+
+    async with RawTestServer(answer) as server:
+        yield f"http://proxy.example:{server.port}"
+
+
+def _resolve(host: str) -> list[str]:
+    if host == "unknown.example":
+        raise OSError("no such name")
+    return ["93.184.215.14" if host == "public.example" else "127.0.0.1"]
+
+
+@pytest.mark.parametrize("host", ["public.example", "unknown.example", "wiki.example"])
+async def test_a_proxy_gets_the_allowed_requests(proxy: str, host: str):
+    async with OutboundPolicy(["wiki.example"], _resolve, proxy=proxy).create_session() as client:
+        assert await _get(client, f"http://{host}/") == "proxied"
+
+
+@pytest.mark.parametrize(
+    "host", ["127.0.0.1", "0x7f.0.0.1", "127.0.0.0x1", "localhost", "wiki", "wiki.", "db.internal."]
+)
+async def test_a_proxy_gets_no_internal_name_even_without_dns(proxy: str, host: str):
+    def resolve(name: str) -> list[str]:
+        return _resolve(name if name == "proxy.example" else "unknown.example")
+
+    async with OutboundPolicy([], resolve, proxy=proxy).create_session() as client:
         with pytest.raises(BlockedHostError):
-            await _get(client, f"http://127.0.0.1:{site}/")
-    await proxy.cleanup()
+            await _get(client, f"http://{host}/")
+
+
+async def test_a_proxy_gets_no_name_of_an_internal_address(proxy: str, monkeypatch):
+    async with OutboundPolicy([], _resolve, proxy=proxy).create_session() as client:
+        for _ in range(2):
+            with pytest.raises(BlockedHostError, match="not public"):
+                await _get(client, "http://wiki.example/")
+        monkeypatch.setattr(policy, "MAX_LOOKUPS", 0)
+        with pytest.raises(BlockedHostError, match="Too many"):
+            await _get(client, "http://other.example/")
+
+
+async def test_a_silent_name_server_is_asked_once(proxy: str, monkeypatch):
+    asked, ended = [], threading.Event()
+
+    def resolve(host: str) -> list[str]:
+        if host != "proxy.example":
+            asked.append(host)
+            ended.wait()
+        return _resolve(host)
+
+    monkeypatch.setattr(policy, "PROXIED_LOOKUP_WAIT_S", 0.05)
+    async with OutboundPolicy([], resolve, proxy=proxy).create_session() as client:
+        answers = [await _get(client, "http://public.example/") for _ in range(3)]
+    ended.set()
+    assert answers == ["proxied"] * 3
+    assert len(asked) <= 1
+
+
+@pytest.mark.parametrize(
+    ("no_proxy", "is_direct"),
+    [("", False), ("other.example", False), ("a, .example", True), ("*", True)],
+)
+async def test_no_proxy_exempts_a_host(site: int, proxy: str, monkeypatch, no_proxy, is_direct):
+    monkeypatch.setenv("no_proxy", no_proxy)
+    host = f"wiki.example:{site}"
+    async with OutboundPolicy([host], _resolve, proxy=proxy).create_session() as client:
+        assert await _get(client, f"http://{host}/") == (host if is_direct else "proxied")
+
+
+async def test_an_exemption_allows_no_internal_host(site: int, proxy: str, monkeypatch):
+    monkeypatch.setenv("no_proxy", ".example")
+    monkeypatch.setattr(policy, "DEFAULT_PORTS", (site, URL(proxy).port))
+    async with OutboundPolicy([], _resolve, proxy=proxy).create_session() as client:
+        for url in (f"http://wiki.example:{site}/", proxy):
+            with pytest.raises(BlockedHostError):
+                await _get(client, url)
+
+
+async def test_a_blanket_exemption_leaves_members_links_to_the_proxy(proxy: str, monkeypatch):
+    monkeypatch.setenv("no_proxy", "*")
+    async with OutboundPolicy([], _resolve, proxy=proxy).create_session() as client:
+        assert await _get(client, "http://unknown.example/") == "proxied"

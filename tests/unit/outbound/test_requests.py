@@ -8,7 +8,7 @@ from aiohttp import test_utils, web
 
 from hearth.config import load
 from hearth.core.ports.errors import StorageUnavailableError
-from hearth.net.outbound.releases import download_release
+from hearth.net.outbound.releases import _create_session, download_release
 from hearth.server.tls.issuers import AcmeIssuer, IssuanceError
 from hearth.store.files.bucket import S3Bucket
 from hearth.store.files.bucket_location import BucketLocation
@@ -52,6 +52,30 @@ async def test_certificate_orders_use_the_proxy(tmp_path: Path) -> None:
         with pytest.raises(IssuanceError, match="through the proxy"):
             await AcmeIssuer(load(None, {}, settings), None, has_http=lambda: False).issue(None)
     assert methods == ["CONNECT"]
+
+
+async def test_configured_urls_honor_no_proxy(tmp_path: Path, monkeypatch) -> None:
+    paths: list[str] = []
+
+    async def refuse(request: web.BaseRequest) -> web.Response:
+        paths.append(request.raw_path)
+        return web.Response(status=403)
+
+    monkeypatch.setenv("no_proxy", "127.0.0.0/8")
+    async with test_utils.RawTestServer(refuse) as site:
+        origin = f"http://127.0.0.1:{site.port}"
+        settings = {
+            "server.data": str(tmp_path),
+            "outside.proxy": origin,
+            "tls.names": "chat.example.org",
+            "tls.acme_directory": f"https://127.0.0.1:{site.port}/directory",
+        }
+        with pytest.raises(IssuanceError, match="cannot be reached:"):
+            await AcmeIssuer(load(None, {}, settings), None, has_http=lambda: False).issue(None)
+        async with _create_session(origin, timeout_s=5) as session:
+            await session.get(f"{origin}/latest")
+    # A proxy would get CONNECT, and the whole URL.
+    assert paths == ["/latest"]
 
 
 @pytest.mark.parametrize(

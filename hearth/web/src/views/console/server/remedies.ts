@@ -21,6 +21,7 @@ const OF_ALERT: Record<string, Remedy[]> = {
   "cassandra": [checks],
   "valkey": [checks],
   "sso": [checks],
+  "proxy": [],
   "cluster-node": [checks],
   "voice-addresses": [{ words: "voice", page: "voice" }],
   "update-off": [{ words: "updates", page: "updates" }],
