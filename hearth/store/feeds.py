@@ -1,4 +1,4 @@
-"""Parses RSS, Atom and JSON feeds, and finds the feed of a web page.
+"""Parses RSS, Atom and JSON feeds.
 
 Feeds are untrusted input, so only the image worker process imports this module.
 """
@@ -12,7 +12,6 @@ from collections.abc import Iterator
 from contextlib import suppress
 from html import unescape
 from typing import Any, cast
-from urllib.parse import urljoin
 from xml.parsers import expat
 
 import feedparser  # pyright: ignore[reportMissingTypeStubs]
@@ -20,13 +19,12 @@ from msgspec import Struct
 
 from hearth.core.imports.sanitize import Json, as_dict, as_dicts, as_text, as_timestamp_ms
 from hearth.core.messages.previews.decoding import decode_page
-from hearth.core.messages.previews.html_tags import find_tags
 from hearth.core.text.unicode import ellipsize, single_line
 from hearth.core.webhooks.feeds.models import MAX_FEED_BYTES, FeedDocument, FeedEntry, FeedError
-from hearth.core.webhooks.feeds.privacy import SecretFilter, is_public_url
+from hearth.core.webhooks.feeds.privacy import SecretFilter
 from hearth.core.webhooks.feeds.selection import make_fingerprint
-from hearth.core.webhooks.feeds.urls import is_youtube, normalize_url
-from hearth.core.webhooks.truncation import valid_url
+from hearth.core.webhooks.feeds.urls import resolve_link
+from hearth.store.feed_discovery import find_feeds
 
 MAX_FEED_ENTRIES = 500
 MAX_DEPTH = 100
@@ -35,7 +33,6 @@ MAX_TITLE_LENGTH, MAX_SUMMARY_LENGTH = 200, 300
 MAX_DATE_MS = 4_102_444_800_000
 """The year 2100. Later dates and those before 1970 are placeholders."""
 
-_FEED_TYPES = ("application/rss+xml", "application/atom+xml", "application/feed+json")
 _ROOT = re.compile(r"<(?:(?P<feed>(?:\w+:)?(?:rss|feed|rdf))|html|head|body)[\s>]", re.IGNORECASE)
 _HIDDEN = re.compile(r"<!--.*?(?:-->|\Z)|<(script|style)\b.*?(?:</\1>|\Z)", re.I | re.DOTALL)
 _INLINE_TAG = re.compile(r"</?(?:a|b|i|u|s|em|strong|span|code|sub|sup)\b[^<>]*>", re.IGNORECASE)
@@ -66,6 +63,7 @@ class _Channel(Struct, kw_only=True):
     icon: str
     items: list[_Item]
     is_malformed: bool = False
+    author_url: str = ""
 
 
 def parse_feed(data: bytes, content_type: str, url: str, private_url: str) -> FeedDocument:
@@ -80,15 +78,14 @@ def parse_feed(data: bytes, content_type: str, url: str, private_url: str) -> Fe
             # The DOCTYPE stays behind, so that no entity is ever expanded.
             channel = _parse_xml(text[root.start() :], is_cut=is_cut)
         else:
-            return _find_feed(text, url)
+            return find_feeds(text, url)
     except FeedError as error:
         return FeedDocument(problem=error.problem)
     except RecursionError:
         return FeedDocument(problem="too_complex")
-    site_url = _resolve(url, channel.link)
+    site_url = resolve_link(url, channel.link)
     secrets = SecretFilter([private_url, url] if private_url else [], site_url)
-    home_url = secrets.filter_url(site_url) if is_public_url(site_url) else ""
-    built = (_build_entry(item, url, home_url, secrets) for item in channel.items)
+    built = (_build_entry(item, url, secrets) for item in channel.items)
     visible = (entry for entry in built if entry.title or entry.summary or entry.url)
     entries = list({entry.fingerprint: entry for entry in visible}.values())
     dates = [entry.published_ms for entry in entries if entry.published_ms]
@@ -97,26 +94,19 @@ def parse_feed(data: bytes, content_type: str, url: str, private_url: str) -> Fe
         return FeedDocument(problem="too_large")
     if channel.is_malformed and not entries:  # The library reads what it can of broken XML.
         return FeedDocument(problem="malformed")
+    if channel.items and not entries:
+        return FeedDocument(problem="no_entries")
     if len(dates) == len(entries):
         entries.sort(key=lambda entry: entry.published_ms or 0, reverse=True)
     elif is_oldest_first:
         entries.reverse()
     return FeedDocument(
         title=_clean(channel.title, MAX_TITLE_LENGTH, secrets),
-        icon_url=_resolve(url, channel.icon),
+        icon_url=resolve_link(url, channel.icon),
         entries=entries[:MAX_FEED_ENTRIES],
+        listed_dates_ms=dates[:MAX_FEED_ENTRIES],
+        author_url=resolve_link(url, channel.author_url),
     )
-
-
-def _find_feed(html: str, url: str) -> FeedDocument:
-    tags = find_tags(html)
-    base = _resolve(url, tags.base) or url
-    links = [link for kind, link in tags.links.items() if kind in _FEED_TYPES]
-    if is_youtube(url):
-        links.append(normalize_url(tags.links.get("canonical", "")) or "")
-    feed_url = _resolve(base, links[0]) if links else ""
-    icon = tags.links.get("image_src" if is_youtube(url) else "apple-touch-icon", "")
-    return FeedDocument(problem="no_feed", feed_url=feed_url, icon_url=_resolve(base, icon))
 
 
 def _parse_xml(text: str, *, is_cut: bool) -> _Channel:
@@ -139,6 +129,7 @@ def _parse_xml(text: str, *, is_cut: bool) -> _Channel:
         icon=as_text(icon),
         items=[*map(_read_xml_item, items)],
         is_malformed=bool(parsed.bozo),
+        author_url=as_text(as_dict(parsed.feed.get("author_detail")).get("href")),
     )
 
 
@@ -250,19 +241,19 @@ def _read_json_item(item: Json) -> _Item:
     )
 
 
-def _build_entry(item: _Item, url: str, home_url: str, secrets: SecretFilter) -> FeedEntry:
-    link = _resolve(url, item.link or item.file)
+def _build_entry(item: _Item, url: str, secrets: SecretFilter) -> FeedEntry:
+    link = resolve_link(url, item.link or item.file)
     title = _clean(item.title, MAX_TITLE_LENGTH, secrets)
     summary = _clean(item.summary, MAX_SUMMARY_LENGTH, secrets)
     date_ms = item.date_ms if 0 < (item.date_ms or 0) < MAX_DATE_MS else None
     is_paid_file = secrets.is_private and not item.link  # It can have a token of its own.
-    safe_link = "" if is_paid_file else secrets.filter_url(link)
+    safe_link = "" if is_paid_file else secrets.filter_link(link)
     return FeedEntry(
         fingerprint=make_fingerprint(item.id, link, title, summary, date_ms),
         title=title,
         summary="" if summary == title else summary,
-        url=safe_link or (link and home_url),
-        image_url=secrets.filter_url(_resolve(link or url, item.image)),
+        url=safe_link or (link and secrets.home_url),
+        image_url=secrets.filter_url(resolve_link(link or url, item.image)),
         published_ms=date_ms,
     )
 
@@ -283,12 +274,3 @@ def _strip_html(html: object) -> str:
 def _clean(text: str, max_length: int, secrets: SecretFilter) -> str:
     # Filtering comes before the cut, which could leave most of a token.
     return ellipsize(secrets.filter_text(single_line(text)), max_length)
-
-
-def _resolve(base: str, link: str) -> str:
-    """Return an absolute HTTP or HTTPS URL, or an empty string."""
-    link = single_line(link).replace(" ", "%20")
-    try:
-        return (valid_url(urljoin(base, link)) or "") if link else ""
-    except ValueError:
-        return ""

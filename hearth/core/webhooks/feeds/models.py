@@ -17,7 +17,7 @@ MAX_URL_LENGTH = 2048
 FeedProblem = Literal[
     "disabled", "invalid_url", "blocked", "unreachable", "certificate", "forbidden", "not_found",
     "gone", "busy", "server_error", "no_feed", "too_large", "too_complex", "url_lost",
-    "tag_required", "rejected", "malformed", "duplicate",
+    "tag_required", "rejected", "malformed", "duplicate", "no_entries",
 ]  # fmt: skip
 """Why a check has failed. Clients translate these, because details could reveal the URL."""
 
@@ -75,6 +75,10 @@ class FeedDocument(Struct, kw_only=True):
     """Newest first, as far as the feed tells."""
     feed_url: str = ""
     """The feed that a web page links to."""
+    listed_dates_ms: list[int] = []
+    """The entries' dates in the feed's own order, which shows at which end a playlist grows."""
+    author_url: str = ""
+    """A playlist's channel."""
 
 
 class FeedObject(Struct, gc=False, kw_only=True):

@@ -51,6 +51,12 @@ class SecretFilter:
         # Slugs and sentences contain ordinary words by chance, so those count only on their own.
         self._words = {word for word in secrets if _SLUG.fullmatch(word)}
         self._tokens = (secrets - self._words) | set(filter(_RANDOM.search, secrets))
+        self.home_url = self.filter_url(site_url) if is_public_url(site_url) else ""
+        """Where a post leads whose own link has a secret."""
+
+    def filter_link(self, url: str) -> str:
+        """Return the link to an entry's page, or an empty string if it has a secret."""
+        return self.filter_url(url)
 
     def filter_url(self, url: str) -> str:
         """Return a valid URL, or an empty string if it has a secret."""

@@ -1,8 +1,9 @@
 """Rules for the URLs of feeds: what people paste, and YouTube's forms."""
 
 import re
-from urllib.parse import parse_qs, urlsplit
+from urllib.parse import parse_qs, urljoin, urlsplit
 
+from hearth.core.text.unicode import single_line
 from hearth.core.webhooks.truncation import valid_url
 
 _YOUTUBE = "https://www.youtube.com"
@@ -23,6 +24,15 @@ def normalize_url(text: str) -> str | None:
     except ValueError:
         return None
     return _resolve_youtube(url) if is_youtube(url) else url
+
+
+def resolve_link(base: str, link: str) -> str:
+    """Return an absolute HTTP or HTTPS URL, or an empty string."""
+    link = single_line(link).replace(" ", "%20")
+    try:
+        return (valid_url(urljoin(base, link)) or "") if link else ""
+    except ValueError:
+        return ""
 
 
 def host_of(url: str) -> str:

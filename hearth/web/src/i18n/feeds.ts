@@ -46,6 +46,7 @@ export const feeds = texts("feeds", {
     server_error: "The site responded with an error.",
     no_feed: "No feed was found at this address.",
     malformed: "The site's feed has errors, so its entries can't be read.",
+    no_entries: "The feed's entries have no title, text or link. Look for another feed on the site.",
     duplicate: "This channel already has that feed.",
     too_large: "The feed is too large.",
     too_complex: "The feed is too complex to read.",

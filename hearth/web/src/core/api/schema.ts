@@ -334,7 +334,7 @@ export type FeedObject = { id: string; channel_id: string; name: string; avatar:
 
 export type FeedPatch = { name?: string; channel_id?: string | number; role_id?: string | number | null; tag_id?: string | number | null };
 
-export type FeedPreviewObject = { problem: "disabled" | "invalid_url" | "blocked" | "unreachable" | "certificate" | "forbidden" | "not_found" | "gone" | "busy" | "server_error" | "no_feed" | "too_large" | "too_complex" | "url_lost" | "tag_required" | "rejected" | "malformed" | "duplicate" | null; name: string | null; entry: FeedEntryObject | null; channel_ids: Array<string> };
+export type FeedPreviewObject = { problem: "disabled" | "invalid_url" | "blocked" | "unreachable" | "certificate" | "forbidden" | "not_found" | "gone" | "busy" | "server_error" | "no_feed" | "too_large" | "too_complex" | "url_lost" | "tag_required" | "rejected" | "malformed" | "duplicate" | "no_entries" | null; name: string | null; entry: FeedEntryObject | null; channel_ids: Array<string> };
 
 export type FieldAnswerForm = { response?: boolean | number | string | null };
 
