@@ -10,7 +10,9 @@ from hypothesis import strategies as st
 from hearth.core.messages.files.images import InputImageType, sniff_image_type
 from hearth.core.messages.files.media_headers import read_headers
 from hearth.core.messages.files.strip_metadata import strip
+from tests.support.call_count import count_calls
 from tests.support.samples import audio_video
+from tests.support.samples.audio_video import box
 from tests.support.samples.images import SECRET, animation, decode_image, photograph, still
 
 TYPES: tuple[InputImageType, ...] = ("png", "jpeg", "gif", "webp", "avif")
@@ -194,3 +196,19 @@ def test_only_the_first_image_of_a_phone_photo_is_kept() -> None:
     clean = decode_image(strip("jpeg", out.getvalue()))
     assert (clean.format, clean.size) == ("JPEG", (400, 300))
     assert isinstance(clean, Image.Image)
+
+
+def crowded_video(count: int) -> bytes:
+    """Return `count` fragments, and as many tracks of sensor data that each claim every byte."""
+    one, many = (1).to_bytes(4), (1 << 30).to_bytes(4)
+    tables = box(b"stsz", bytes(4), one), box(b"stsc", bytes(8), one, many, one)
+    samples = box(b"minf", box(b"stbl", *tables, box(b"stco", bytes(12))))
+    media = box(b"mdia", box(b"hdlr", bytes(8), b"meta"), samples)
+    movie = box(b"moov", box(b"trak", box(b"tkhd", bytes(20)), media) * count, box(b"mvex"))
+    fragment = box(b"moof", box(b"traf", box(b"tfhd", bytes(8))))
+    return box(b"ftyp", b"isom") + movie + fragment * count
+
+
+def test_the_work_for_a_video_grows_only_with_its_size() -> None:
+    few, many = (count_calls(strip, "video", crowded_video(count)) for count in (4, 40))
+    assert many < 12 * few

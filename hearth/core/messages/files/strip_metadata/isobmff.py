@@ -5,7 +5,8 @@ Sources: ISO 14496-12, ISO 23008-12, ISO 18181-2, the XMP specification (part 3)
 
 import re
 import struct
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from functools import cache, partial
 from itertools import chain, islice, repeat
 from typing import NamedTuple
 
@@ -14,6 +15,9 @@ from hearth.core.messages.files.strip_metadata import embedded, mpeg, texts
 from hearth.core.messages.files.strip_metadata.edits import Edit, FileData, MalformedFileError
 
 MAX_DEPTH = 6
+
+MAX_SAMPLE_OVERLAP = 4
+"""All samples together may be this many times the file. Only a damaged file's overlap at all."""
 
 _CONTAINERS = frozenset({b"moov", b"trak", b"mdia", b"mpvd"})
 """`mpvd` is the video of a motion photo."""
@@ -65,10 +69,30 @@ class _Box(NamedTuple):
         return (self.header + 4, self.header + 8, b"free"), (self.start, self.end, b"")
 
 
+class _SampleBudget:
+    """Bounds the samples of all tracks. In a crafted file, each track can claim the whole file."""
+
+    def __init__(self, file_bytes: int) -> None:
+        self._file_bytes = file_bytes
+        self._left_bytes = MAX_SAMPLE_OVERLAP * file_bytes
+
+    def limit(self, samples: Iterator[tuple[int, int]]) -> Iterator[tuple[int, int]]:
+        """Yield samples until the budget is spent."""
+        for start, end in samples:
+            self._left_bytes -= max(1, min(end, self._file_bytes) - start)
+            if self._left_bytes < 0:
+                return
+            yield start, end
+
+
+_Fragments = dict[bytes, list[tuple[_Box, int, int]]]
+"""The track fragments by track ID, each with its base position and its default sample size."""
+
+
 def edits(data: FileData) -> Iterator[Edit]:
     """Clean a file. The title and cover of music stay."""
     root = _Box(b"", 0, 0, len(data))
-    yield from _child_edits(data, root, 0, 0)
+    yield from _child_edits(data, root, 0, 0, _SampleBudget(len(data)))
     yield from mpeg.camcorder_edits(data)
     yield from _unindexed_dashcam_edits(data)
     if sniff_image_type(data[:64]) is not None and not _find_box(
@@ -77,14 +101,18 @@ def edits(data: FileData) -> Iterator[Edit]:
         yield from embedded.block_edits(data)
 
 
-def _child_edits(data: FileData, parent: _Box, base: int, depth: int) -> Iterator[Edit]:
+def _child_edits(
+    data: FileData, parent: _Box, base: int, depth: int, budget: _SampleBudget
+) -> Iterator[Edit]:
     """Clean the boxes in `parent`. The positions of samples count from `base`."""
+    fragments = cache(partial(_index_fragments, data, parent))
     for box in _iter_boxes(data, parent.start, parent.end):
         name, _, start, end = box
         if name == b"trak":
-            yield from _telemetry_edits(data, parent, box, base)
+            yield from _telemetry_edits(data, box, base, fragments, budget)
         if name in _CONTAINERS and depth < MAX_DEPTH:
-            yield from _child_edits(data, box, start if name == b"mpvd" else base, depth + 1)
+            inner_base = start if name == b"mpvd" else base
+            yield from _child_edits(data, box, inner_base, depth + 1, budget)
         elif name in (b"mvhd", b"tkhd", b"mdhd"):  # The times of creation and modification.
             yield start + 4, min(end, start + (20 if data[start : start + 1] == b"\1" else 12)), b""
         elif name == b"udta":
@@ -191,17 +219,24 @@ def _keyed_tag_edits(data: FileData, meta: _Box) -> Iterator[Edit]:
         yield from _tag_edits(data, tag) if tag.name in kept else tag.to_padding()
 
 
-def _telemetry_edits(data: FileData, movie: _Box, track: _Box, base: int) -> Iterator[Edit]:
+def _telemetry_edits(
+    data: FileData,
+    track: _Box,
+    base: int,
+    fragments: Callable[[], _Fragments | None],
+    budget: _SampleBudget,
+) -> Iterator[Edit]:
     """Clean a track in which an action camera, a drone or a phone logs its sensors."""
     handler = _find_box(data, track, b"mdia", b"hdlr")
     kind = data[handler.start + 8 : handler.start + 12] if handler else b""
-    samples = chain(_iter_samples(data, track, base), _iter_fragment_samples(data, movie, track))
+    in_fragments = _iter_fragment_samples(data, track, fragments)
+    samples = budget.limit(chain(_iter_samples(data, track, base), in_fragments))
     if kind in (b"text", b"sbtl", b"subt"):
         for start, end in samples:
             yield from texts.edits(data, start + 2, end)  # A length precedes the text.
     elif kind in (b"meta", b"camm") and data[8:12] != b"crx ":  # CR3 has its white balance there.
         yield from ((start, end, b"") for start, end in samples)
-        if not _find_box(data, movie, b"mvex"):  # Fragments would refer to a missing track.
+        if fragments() is None:  # Fragments would refer to a missing track.
             yield from track.to_padding()
 
 
@@ -223,26 +258,43 @@ def _iter_samples(data: FileData, track: _Box, base: int) -> Iterator[tuple[int,
             pos += size
 
 
-def _iter_fragment_samples(data: FileData, movie: _Box, track: _Box) -> Iterator[tuple[int, int]]:
+def _iter_fragment_samples(
+    data: FileData, track: _Box, fragments: Callable[[], _Fragments | None]
+) -> Iterator[tuple[int, int]]:
     """Yield start and end of a track's samples in the fragments that follow the movie."""
-    header, extension = _find_box(data, track, b"tkhd"), _find_box(data, movie, b"mvex")
-    if header is None or extension is None:
+    header, by_track = _find_box(data, track, b"tkhd"), fragments()
+    if header is None or by_track is None:
         return
     id_at = header.start + (20 if data[header.start : header.start + 1] == b"\1" else 12)
-    track_id = data[id_at : id_at + 4]
-    default_size = 0
-    for box in _iter_boxes(data, extension.start, extension.end):
-        if box.name == b"trex" and data[box.start + 4 : box.start + 8] == track_id:
-            default_size = int.from_bytes(data[box.start + 16 : box.start + 20])
+    # Further tracks with this ID would only repeat the work.
+    for part, base, size in by_track.pop(data[id_at : id_at + 4], ()):
+        yield from _iter_runs(data, part, base, size)
+
+
+def _index_fragments(data: FileData, movie: _Box) -> _Fragments | None:
+    """Read a movie's fragments once for all its tracks. Return None if it has no fragments."""
+    extension = _find_box(data, movie, b"mvex")
+    if extension is None:
+        return None
+    default_sizes = {
+        data[box.start + 4 : box.start + 8]: int.from_bytes(data[box.start + 16 : box.start + 20])
+        for box in _iter_boxes(data, extension.start, extension.end)
+        if box.name == b"trex"
+    }
+    by_track: _Fragments = {}
     for fragment in _iter_boxes(data, movie.end, len(data)):
-        for part in (
-            _iter_boxes(data, fragment.start, fragment.end) if fragment.name == b"moof" else ()
-        ):
-            defaults = _find_box(data, part, b"tfhd") if part.name == b"traf" else None
-            if defaults and data[defaults.start + 4 : defaults.start + 8] == track_id:
+        if fragment.name == b"moov":  # The rest belongs to another movie.
+            break
+        if fragment.name != b"moof":
+            continue
+        for part in _iter_boxes(data, fragment.start, fragment.end):
+            if part.name == b"traf" and (defaults := _find_box(data, part, b"tfhd")):
+                track_id = data[defaults.start + 4 : defaults.start + 8]
                 fields, _ = _read_fields(data, defaults, {1: 8, 2: 4, 8: 4, 0x10: 4})
-                base, size = fields.get(1, fragment.header), fields.get(0x10, default_size)
-                yield from _iter_runs(data, part, base, size)
+                size = fields.get(0x10, default_sizes.get(track_id, 0))
+                entry = part, fields.get(1, fragment.header), size
+                by_track.setdefault(track_id, []).append(entry)
+    return by_track
 
 
 def _iter_runs(data: FileData, part: _Box, base: int, size: int) -> Iterator[tuple[int, int]]:
