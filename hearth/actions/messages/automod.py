@@ -34,7 +34,7 @@ from hearth.core.moderation.automod.spam import AutomodPost, find_invite_codes
 from hearth.core.moderation.automod.submission import Submission
 from hearth.core.text.message_parts import message_parts
 from hearth.runtime.scopes import ChannelScope, GuildScope
-from hearth.runtime.state.automod import automod_threads
+from hearth.runtime.state.automod import automod_threads, match_in_thread
 
 MAX_INLINE_PARSE_LENGTH = 8000
 """Longer messages are parsed in a thread. Embed URLs alone can total 120,000 characters."""
@@ -179,7 +179,7 @@ async def _find_words(
     try:
         match = matcher.find(submission, inline_budget)
     except BudgetExceededError:
-        return await automod_threads.run(partial(matcher.find, submission)) if applies() else None
+        return await match_in_thread(partial(matcher.find, submission)) if applies() else None
     # Check exemptions last, because almost no text matches.
     return match if match is not None and applies() else None
 

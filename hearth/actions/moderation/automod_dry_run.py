@@ -39,7 +39,7 @@ from hearth.core.rate_limits import Rate
 from hearth.core.text.message_parts import message_parts
 from hearth.core.users.models import User, user_object
 from hearth.runtime.scopes import GuildScope
-from hearth.runtime.state.automod import automod_threads
+from hearth.runtime.state.automod import automod_threads, match_in_thread
 
 SAMPLE_SIZE = 1000
 """Number of messages that a dry run reads."""
@@ -110,16 +110,16 @@ async def _scan_messages(
 
     detector = SpamDetector()
 
-    def match(post: AutomodPost) -> AutomodMatch | None:
+    async def match(post: AutomodPost) -> AutomodMatch | None:
         try:
-            return match_post(rule, matcher, detector, post)
+            return await match_in_thread(partial(match_post, rule, matcher, detector, post))
         except BudgetExceededError:
             return AutomodMatch()  # The rule would refuse this message too.
 
     violations: list[tuple[Message, Violation]] = []
     # One turn for each message lets the community's own messages go in between.
     for message, post in posts:
-        found = await automod_threads.run(partial(match, post))
+        found = await match(post)
         if found is not None:
             violations.append((message, Violation(rule, found, post.submission.text)))
     result = [

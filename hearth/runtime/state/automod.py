@@ -1,15 +1,49 @@
 """One guild's in-memory automod state, held by the leader."""
 
 import asyncio
+import time
+from collections.abc import Callable
 from functools import partial
+from typing import TypeVar
 
+from hearth.core.moderation.automod.budget import Budget, BudgetExceededError
 from hearth.core.moderation.automod.keywords import KeywordMatcher
 from hearth.core.moderation.automod.models import AutomodRule
 from hearth.core.moderation.automod.spam import SpamDetector
 from hearth.util.fair_queue import FairQueue
 
+T = TypeVar("T")
+
+QUICK_CPU_S = 0.02
+QUICK_PASS_STEPS = 2_000_000
+"""A quick match ends after that much CPU time, or before a pass that could take this many steps."""
+
 automod_threads = FairQueue(2, per_person=1, per_community=1)
-"""Compiles rules, and matches whatever is too much for the event loop."""
+"""Compiles rules, and matches whatever is too much for the event loop, but quick."""
+
+slow_automod_thread = FairQueue()
+"""Matches the rest, which can take seconds."""
+
+
+class _QuickBudget(Budget):
+    """Steps are worst cases, and most matches take far less. So this budget watches the time."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._deadline_s = time.thread_time() + QUICK_CPU_S
+
+    def spend(self, steps: int) -> None:
+        if steps > QUICK_PASS_STEPS or time.thread_time() > self._deadline_s:
+            raise BudgetExceededError
+        super().spend(steps)
+
+
+async def match_in_thread(match: Callable[[Budget], T]) -> T:
+    """Match in the quick lane, or start over in the slow one. Raises `BudgetExceededError`."""
+    try:
+        return await automod_threads.run(lambda: match(_QuickBudget()))
+    except BudgetExceededError:
+        return await slow_automod_thread.run(lambda: match(Budget()))
 
 
 class AutomodState:

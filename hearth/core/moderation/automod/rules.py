@@ -8,6 +8,7 @@ from msgspec.structs import replace
 from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Snapshot
+from hearth.core.moderation.automod.budget import Budget
 from hearth.core.moderation.automod.keywords import AutomodMatch, KeywordMatcher
 from hearth.core.moderation.automod.models import AutomodRule, Trigger
 from hearth.core.moderation.automod.spam import AutomodPost, SpamDetector
@@ -51,11 +52,15 @@ def is_exempt(rule: AutomodRule, member: Member, channel_ids: Collection[int] = 
 
 
 def match_post(
-    rule: AutomodRule, matcher: KeywordMatcher | None, detector: SpamDetector, post: AutomodPost
+    rule: AutomodRule,
+    matcher: KeywordMatcher | None,
+    detector: SpamDetector,
+    post: AutomodPost,
+    budget: Budget | None = None,
 ) -> AutomodMatch | None:
     """Return why a rule matches a post, or None."""
     if matcher is not None:
-        return matcher.find(post.submission)
+        return matcher.find(post.submission, budget)
     signs: tuple[str, ...] = ()
     if rule.trigger_type == Trigger.SPAM:
         signs = detector.check_spam(post)
