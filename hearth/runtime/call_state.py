@@ -1,20 +1,23 @@
 """State that an aggregate needs only while it is handling calls."""
 
 import asyncio
+import sys
 from collections.abc import AsyncGenerator
 from contextlib import asynccontextmanager
 
 from hearth.core.rate_limits import RateLimitBucket
+from hearth.util.fair_queue import FairQueue
 
 
 class CallState:
     """An aggregate's lock, short-window rate limits and in-flight nonces."""
 
-    __slots__ = ("_batch_lock", "buckets", "calls", "inflight", "lock")
+    __slots__ = ("_batch_lock", "_entrance", "buckets", "calls", "inflight", "lock")
 
     def __init__(self) -> None:
         self.lock = asyncio.Lock()
         self._batch_lock: asyncio.Lock | None = None
+        self._entrance: FairQueue | None = None
         self.calls = 0
         """How many calls hold or await the lock, which is briefly free between holders."""
         self.buckets: dict[tuple[str, int | str, int], RateLimitBucket] = {}
@@ -26,6 +29,20 @@ class CallState:
         if self._batch_lock is None:
             self._batch_lock = asyncio.Lock()
         return self._batch_lock
+
+    @asynccontextmanager
+    async def locked_in_turn(self) -> AsyncGenerator[None]:
+        """Hold the lock. Each person has one place in its queue, so no backlog holds up others."""
+        if self.calls == 1:  # Nobody else is here.
+            await self.lock.acquire()
+        else:
+            self._entrance = self._entrance or FairQueue(sys.maxsize, per_person=1)
+            async with self._entrance.turn():
+                await self.lock.acquire()
+        try:
+            yield
+        finally:
+            self.lock.release()
 
     @asynccontextmanager
     async def unlocked(self) -> AsyncGenerator[None]:

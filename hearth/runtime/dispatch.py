@@ -287,11 +287,11 @@ async def _dispatch_in_leader(call: _Call, read: RequestReader | None) -> Operat
         if read is not None:
             scope = _authorize(call, aggregate)
             call.content = await read(partial(_check_upload, call))
-            # The aggregate or the thread may have been evicted during a long upload.
-            aggregate = await _load_aggregate(call)
-            if thread_id:
-                await runtime.archived_threads.load(aggregate, thread_id)
-        if operation.commits and call.aggregate_id:
+            aggregate = await _reload(call, thread_id)
+        if operation.before_lock is not None:
+            async with operation.before_lock(_authorize(call, aggregate), call.content.body):
+                value = await _run_locked(call, await _reload(call, thread_id), scope)
+        elif operation.commits and call.aggregate_id:
             value = await _run_locked(call, aggregate, scope)
         else:
             value = await _run(call, aggregate, scope)
@@ -299,6 +299,14 @@ async def _dispatch_in_leader(call: _Call, read: RequestReader | None) -> Operat
         exc.rate_limit = rate_limit
         raise
     return _wrap_result(value, rate_limit)
+
+
+async def _reload(call: _Call, thread_id: int) -> Aggregate:
+    """Return the aggregate after a long wait, in which it or the thread may have been evicted."""
+    aggregate = await _load_aggregate(call)
+    if thread_id:
+        await call.runtime.archived_threads.load(aggregate, thread_id)
+    return aggregate
 
 
 def _wrap_result(value: object, rate_limit: RateLimitStatus | None) -> OperationResult:
@@ -335,7 +343,9 @@ async def _run_locked(call: _Call, aggregate: Aggregate, scope: Scope | None) ->
     state.calls += 1  # Keeps the lock from being discarded while calls are queued on it.
     try:
         batch_lock = state.batch_lock if _needs_batch_lock(call) else nullcontext()
-        async with batch_lock, state.lock:
+        # Gateway commands and internal calls keep their order: a disconnect must follow its join.
+        is_request = call.caller.user_id and call.operation.op is None and call.operation.path
+        async with batch_lock, state.locked_in_turn() if is_request else state.lock:
             if aggregate.snapshot is not None and aggregate.snapshot.voice_states:
                 await load_voice_bots(call.runtime, aggregate.snapshot)
             call.runtime.require_led(aggregate)

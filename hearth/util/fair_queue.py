@@ -6,10 +6,11 @@ A request names whom it works for once, with `on_behalf_of`. Every queue that it
 import asyncio
 from collections import deque
 from collections.abc import AsyncGenerator, Callable, Generator, Hashable
-from concurrent.futures import Executor
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import asynccontextmanager, contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass
+from functools import partial
 from itertools import count
 from typing import TypeVar
 
@@ -29,7 +30,8 @@ def on_behalf_of(person: int | str = 0, community: int = 0) -> Generator[None]:
 
     Without either, the work stays charged as before.
     """
-    keys = tuple(key for key in dict.fromkeys((person, community)) if key)
+    # A community's own work is like one more member's. It would otherwise always rank first.
+    keys = tuple(key for key in dict.fromkeys((person or -community, community)) if key)
     token = _requester.set(keys or _requester.get())
     try:
         yield
@@ -52,14 +54,14 @@ class FairQueue:
     """A semaphore whose next slot goes to whoever has gone without one the longest.
 
     So one backlog delays others by at most one task. Where a task can take long, limit the slots
-    `per_person` and `per_community`, and the rest stay free for others. Work that has only a
-    community counts it as the person.
+    `per_person` and `per_community`, and the rest stay free for others.
     """
 
     def __init__(
         self, slots: int = 1, *, per_person: int | None = None, per_community: int | None = None
     ) -> None:
-        self._free_slots = slots
+        self._slots = self._free_slots = slots
+        self._threads: ThreadPoolExecutor | None = None
         self._shares = per_person or slots, per_community or slots
         self._usage: dict[Hashable, _Usage] = {}
         self._waiters: dict[Requester, deque[asyncio.Future[None]]] = {}
@@ -83,16 +85,27 @@ class FairQueue:
         finally:
             self._release(requester)
 
-    async def run(self, work: Callable[[], T], executor: Executor | None = None) -> T:
-        """Run `work` in a thread. The queue thus limits how much of a thread pool it takes."""
+    async def run(self, work: Callable[[], T]) -> T:
+        """Run `work` in one of the queue's own threads, so that it fills no other pool."""
+        self._threads = self._threads or ThreadPoolExecutor(self._slots, "turn")
+        loop = asyncio.get_running_loop()
+        return await self.hold(partial(loop.run_in_executor, self._threads, work))
+
+    async def hold(self, start: Callable[[], asyncio.Future[T]]) -> T:
+        """Start work that can't be canceled. It keeps its slot even if its caller gives up."""
         requester = await self._acquire()
         try:
-            result = asyncio.get_running_loop().run_in_executor(executor, work)
+            result = start()
         except BaseException:
             self._release(requester)
             raise
-        # A thread can't be canceled, so it keeps its slot even if its caller gives up.
-        result.add_done_callback(lambda _: self._release(requester))
+
+        def finish(done: asyncio.Future[T]) -> None:
+            self._release(requester)
+            if not done.cancelled():
+                done.exception()  # asyncio would log it if the caller has given up.
+
+        result.add_done_callback(finish)
         return await asyncio.shield(result)
 
     async def _acquire(self) -> Requester:
@@ -157,3 +170,10 @@ class FairQueue:
             self._usage[key].pending -= 1
             if not self._usage[key].pending:
                 del self._usage[key]
+
+
+compute_threads = FairQueue(2, per_person=1)
+"""Computes for a request whatever takes too long for the event loop, but less than a second.
+
+`asyncio.to_thread` has no turns, and stays free for short waits on the disk.
+"""

@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from hearth.actions.guilds.forums import forum_changes, forum_values
 from hearth.actions.messages import dms
-from hearth.actions.messages.files.assets import IMAGE_BODY_BYTES
+from hearth.actions.messages.files.assets import IMAGE_BODY_BYTES, storing_images
 from hearth.actions.threads.update import delete_thread, render_current_thread, update_thread
 from hearth.core.commits import Entity
 from hearth.core.community.archive.rules import ARCHIVE_FIELDS
@@ -123,7 +123,13 @@ async def create_guild_channel(scope: GuildScope, body: ChannelCreateForm) -> Ch
     return channel_object(channel, None)
 
 
-@operation("PATCH", "/channels/{channel_id}", lock="call", body_bytes=IMAGE_BODY_BYTES)
+@operation(
+    "PATCH",
+    "/channels/{channel_id}",
+    lock="call",
+    before_lock=storing_images("icon"),
+    body_bytes=IMAGE_BODY_BYTES,
+)
 async def update_channel(scope: ChannelScope, body: ChannelPatch) -> AnyChannel:
     """Update a channel with MANAGE_CHANNELS, or change a thread or a group DM."""
     if problems := list(encryption_problems(scope.channel.type, body.voice_encryption)):

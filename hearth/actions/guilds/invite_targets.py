@@ -1,7 +1,7 @@
 """The users of a targeted invite, read from a request's CSV file or list of IDs."""
 
-import asyncio
 from collections.abc import Sequence
+from functools import partial
 
 from hearth.core.community.models import InviteTargets
 from hearth.core.errors import ApiError, invalid_form
@@ -13,6 +13,7 @@ from hearth.core.guilds.invite_targets import (
 from hearth.core.guilds.invites import InviteCreateForm
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildScope
+from hearth.util.fair_queue import compute_threads
 
 TARGETS_FIELD = "target_users_file"
 
@@ -61,7 +62,7 @@ async def read_targets(scope: GuildScope, code: str, text: str | None) -> Invite
     else:
         return None
     try:
-        lines = await asyncio.to_thread(read_user_ids, data)
+        lines = await compute_threads.run(partial(read_user_ids, data))
     except InvalidTargetListError as error:
         raise _invalid_targets(str(error)) from None
     existing_ids = {user.id for user in await runtime.metadata.users(list(lines))}

@@ -12,7 +12,11 @@ from hearth.actions.guilds.bot_removal import plan_bot_cleanup
 from hearth.actions.guilds.former_names import former_name_rows
 from hearth.actions.guilds.roles import check_role_change, role_audit
 from hearth.actions.messages.automod import screen_profile, screen_texts
-from hearth.actions.messages.files.assets import IMAGE_BODY_BYTES, prepare_image_change
+from hearth.actions.messages.files.assets import (
+    IMAGE_BODY_BYTES,
+    prepare_image_change,
+    storing_images,
+)
 from hearth.actions.voice.states import VoiceModeration
 from hearth.core.commits import Entity
 from hearth.core.errors import (
@@ -173,7 +177,13 @@ async def get_my_guild_member(scope: GuildScope) -> MemberObject:
     return _render_member(scope, _require_own_member(scope))
 
 
-@operation("PATCH", "/guilds/{guild_id}/members/@me", lock="call", body_bytes=IMAGE_BODY_BYTES)
+@operation(
+    "PATCH",
+    "/guilds/{guild_id}/members/@me",
+    lock="call",
+    before_lock=storing_images("avatar", "banner"),
+    body_bytes=IMAGE_BODY_BYTES,
+)
 async def update_my_guild_member(scope: GuildScope, body: MyMemberPatch) -> MemberObject:
     """Update the caller's profile in a guild. A new nickname needs CHANGE_NICKNAME."""
     values: dict[str, Any] = {}

@@ -126,7 +126,8 @@ async def create_guild_export(scope: GuildOwnerScope, body: GuildExportCreate) -
             raise rate_limited(max(round(remaining_s, 3), 1.0))
     export = GuildExport(guild_id=scope.guild.id, id=runtime.make_id(), created_at_ms=now)
     await scope.commit(store_only=[export], audit=[_build_audit(export.guild_id, export.id)])
-    runtime.jobs.start(export.guild_id, _run_export(runtime, export), name="guild-export")
+    work = _run_export(runtime, export, owner_id=scope.caller.user_id)
+    runtime.jobs.start(export.guild_id, work, name="guild-export")
     if last is not None:
         await remove_export(runtime, last.id)
     return guild_export_object(export, ExportProgress(), None, _cooldown_s(runtime, export))
@@ -217,7 +218,7 @@ async def _export_now(scope: OperatorScope, body: GuildSelector) -> tuple[int, i
     id = await log_operator_action(scope, "export_guild", guild_id)
     params = {"guild_id": guild_id, "export_id": id}
     await dispatch(runtime, audit_guild_export, SYSTEM, params)
-    async with runtime.exports.lock:
+    async with runtime.exports.turn(guild_id=guild_id):
         try:
             await write_guild_export(
                 runtime, guild_id, get_export_path(runtime, id), ExportProgress()
@@ -253,9 +254,9 @@ async def resume_guild_exports(runtime: Runtime) -> None:
             await runtime.jobs.run(export.guild_id, _run_export(runtime, export))
 
 
-async def _run_export(runtime: Runtime, export: GuildExport) -> None:
-    """Write the file of an export and record the outcome. One export runs at a time."""
-    async with runtime.exports.lock:
+async def _run_export(runtime: Runtime, export: GuildExport, owner_id: int = 0) -> None:
+    """Write the file of an export and record the outcome."""
+    async with runtime.exports.turn(user_id=owner_id, guild_id=export.guild_id):
         if await runtime.metadata.guild_export(export.guild_id) != export:
             return
         progress = runtime.exports.progress[export.id] = ExportProgress()

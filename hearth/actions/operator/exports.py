@@ -111,7 +111,7 @@ async def export_user(scope: OperatorScope, body: UserSelector) -> CreatedExport
     folder = get_exports_dir(runtime)
     user = await find_user(runtime, body.user)
     path = get_export_path(runtime, await log_operator_action(scope, "export_user", user.id))
-    async with runtime.exports.lock:
+    async with runtime.exports.turn(user_id=user.id):
         try:
             await write_export(runtime, user.id, path)
         except StorageError as error:  # File storage is unavailable.
@@ -187,12 +187,12 @@ async def _mark_failed(runtime: Runtime, export: Harvest | GuildExport) -> None:
 
 
 async def _run_export(runtime: Runtime, harvest: Harvest) -> None:
-    """Write the file of an export and record the outcome. One export runs at a time."""
+    """Write the file of an export and record the outcome."""
     from hearth.actions.operator.export_contents import write_export
 
     user_id = harvest.user_id
     path = get_export_path(runtime, harvest.id)
-    async with runtime.exports.lock:
+    async with runtime.exports.turn(user_id=user_id):
         if await runtime.metadata.harvest(user_id) != harvest:
             return
         try:

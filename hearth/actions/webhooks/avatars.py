@@ -46,10 +46,14 @@ def build_avatar_asset(webhook: Webhook, hash: str, blob: bytes = b"", type: str
     return Asset(path=path, hash=hash, blob=blob, type=type, guild_id=webhook.guild_id)
 
 
+def avatar_sender(webhook: Webhook) -> int:
+    """Return the ID whose upload limit a webhook's avatar counts against."""
+    return webhook.user_id or webhook.id
+
+
 async def store_webhook_avatar(runtime: Runtime, webhook: Webhook, data_uri: str) -> Asset:
     """Store the image of a data URI; return the row that the commit has to save."""
-    sender_id = webhook.user_id or webhook.id
-    blob, content = await store_image(runtime, "avatar", data_uri, sender_id=sender_id)
+    blob, content = await store_image(runtime, "avatar", data_uri, sender_id=avatar_sender(webhook))
     if blob.size > RESIZE_THRESHOLD_BYTES:
         try:
             return await resize_avatar(runtime, webhook, blob.hash)

@@ -8,7 +8,6 @@ Routes come from the `@operation` decorators in `hearth/actions`, so a new endpo
 here. Permissions and per-route rate limits are checked in `hearth/runtime/dispatch.py`.
 """
 
-import asyncio
 import re
 from collections.abc import Callable, Mapping
 from functools import lru_cache, partial
@@ -63,6 +62,7 @@ from hearth.runtime.dispatch import (
 )
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import PublicScope
+from hearth.util.fair_queue import compute_threads, on_behalf_of
 
 ROUTE_CACHE_SIZE = 512
 MAX_CACHED_PATH_LENGTH = 108
@@ -187,9 +187,17 @@ class RestApi:
             return ApiResponse(200, body, oauth.NO_STORE + headers)
         if len(body) >= MIN_GZIP_BYTES and _may_compress(request, operation):
             headers += "Vary: Accept-Encoding\r\n"
-            if compressed := await _gzip_if_accepted(request, body):
+            if compressed := await self._gzip_if_accepted(request, body):
                 body, headers = compressed, headers + "Content-Encoding: gzip\r\n"
         return ApiResponse(201 if result.created else operation.status, body, headers)
+
+    async def _gzip_if_accepted(self, request: web.BaseRequest, body: bytes) -> bytes | None:
+        if "gzip" not in accepted_encodings(request.headers.get("Accept-Encoding", "")):
+            return None
+        if len(body) <= MAX_INLINE_GZIP_BYTES:
+            return gzip_json(body)
+        with on_behalf_of(rate_limit_key(self._client_ip(request))):
+            return await compute_threads.run(partial(gzip_json, body))
 
     def _resolve(self, method: str, full_path: str) -> Route:
         version, path = versions.split_version(full_path)
@@ -268,14 +276,6 @@ class RestApi:
 def _may_compress(request: web.BaseRequest, operation: Operation) -> bool:
     is_bot = request.headers.get("Authorization", "").startswith("Bot ")
     return operation.name in COMPRESSED_OPERATIONS and not is_bot
-
-
-async def _gzip_if_accepted(request: web.BaseRequest, body: bytes) -> bytes | None:
-    if "gzip" not in accepted_encodings(request.headers.get("Accept-Encoding", "")):
-        return None
-    if len(body) > MAX_INLINE_GZIP_BYTES:
-        return await asyncio.to_thread(gzip_json, body)
-    return gzip_json(body)
 
 
 def header_text(request: web.BaseRequest, name: str) -> str:

@@ -250,7 +250,8 @@ class HttpApp:
                 return await self._handle_metrics(request), name
             if path.startswith(uploads.PREFIX):
                 address = rate_limit_key(self.client_ip(request))
-                return await uploads.respond(self.runtime, request, address), "upload"
+                with on_behalf_of(address):
+                    return await uploads.respond(self.runtime, request, address), "upload"
             if path.startswith(("/cdn/", "/media/")) and request.method in ("GET", "HEAD"):
                 with on_behalf_of(rate_limit_key(self.client_ip(request))):
                     return await self._files.respond(request, path.split("/", 2)[2]), "file"

@@ -1,6 +1,5 @@
 """Serves images and attachments, in full or in ranges. No file can run as a web page."""
 
-import asyncio
 import re
 from collections.abc import AsyncIterator, Callable, Generator, Mapping
 from contextlib import contextmanager
@@ -31,6 +30,7 @@ from hearth.core.ports.errors import StorageError, StorageFullError
 from hearth.core.users.default_avatars import default_avatar
 from hearth.core.voice.default_sounds import DEFAULT_SOUNDS, render_default_sound
 from hearth.runtime.runtime import Runtime
+from hearth.util.fair_queue import compute_threads
 
 CACHE_FOREVER = "public, max-age=31536000, immutable"
 CACHE_ONE_DAY = "private, max-age=86400, immutable"
@@ -168,7 +168,7 @@ class FileRoutes:
     async def _serve_sound(self, request: web.BaseRequest, id: int) -> web.StreamResponse:
         """Return a sound of the soundboard."""
         if id in DEFAULT_SOUNDS:
-            data = await asyncio.to_thread(render_default_sound, id)
+            data = await compute_threads.run(partial(render_default_sound, id))
 
             async def read(start: int, end: int) -> AsyncIterator[bytes]:
                 yield data[start:end]

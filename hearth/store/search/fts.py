@@ -32,6 +32,7 @@ from hearth.store.search.integrity import is_damage
 from hearth.store.sql.database import Database, SqlConnection
 from hearth.store.sql.sqlite import SqliteConnection, SqliteEngine, compact_sqlite
 from hearth.store.suspicion import report_suspicion
+from hearth.util.fair_queue import FairQueue
 
 if TYPE_CHECKING:
     from hearth.store.search.bulk import BulkWriter
@@ -51,6 +52,9 @@ DOMINANT_SHARE = 0.5
 
 Reading their long posting lists would cost more than filtering out the other messages.
 """
+
+READERS = 2
+"""The threads that search one index."""
 
 NICENESS = 10
 """The indexing thread gets about a tenth of a core when the server is busy."""
@@ -113,6 +117,7 @@ class FtsIndex:
     ) -> None:
         self._path, self._on_use = path, on_use
         self._database: Database | None = None
+        self._searches = FairQueue(READERS, per_person=1)
         self._file_lock = asyncio.Lock()
         self.users = 0
         """The number of running calls."""
@@ -208,7 +213,11 @@ class FtsIndex:
             return await database.read(read)
 
     async def _search(self, read: Callable[[SqlConnection], T]) -> T:
-        async with self.discard_on_damage(is_search=True), self._use() as database:
+        async with (
+            self._searches.turn(),
+            self.discard_on_damage(is_search=True),
+            self._use() as database,
+        ):
             return await database.read(read, consistent=True)
 
     async def _read_number(self, statement: str) -> int:
@@ -453,13 +462,13 @@ def _open_database(path: Path | None) -> Database:
     if path is not None:
         path.parent.mkdir(0o700, exist_ok=True)
         try:
-            return Database(SqliteEngine(path), tables.initialize, niceness=NICENESS)
+            return Database(SqliteEngine(path, READERS), tables.initialize, niceness=NICENESS)
         except Exception as error:
             if not is_damage(error):
                 raise
             logger.warning("index recreated reason=%s", error)
             _delete_database(path)
-    return Database(SqliteEngine(path), tables.initialize, niceness=NICENESS)
+    return Database(SqliteEngine(path, READERS), tables.initialize, niceness=NICENESS)
 
 
 def _delete_database(path: Path) -> None:

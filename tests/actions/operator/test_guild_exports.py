@@ -399,6 +399,6 @@ async def test_an_export_survives_a_restart_and_expires(app: AppHarness, tmp_pat
 async def test_a_stop_ends_an_operators_export_with_advice(app: AppHarness, tmp_path: Path) -> None:
     app.leader.settings.data, calls = tmp_path, AdminCallRunner(app.leader)
     request = json.dumps({"operation": "export_guild", "body": {"guild": str(GUILD)}}).encode()
-    async with app.leader.exports.lock:
+    async with app.leader.exports.turn(guild_id=GUILD):
         reply, _ = await asyncio.gather(calls(request, 0), calls.close(grace_s=0.05))
     assert "Run the command again" in json.loads(reply)["error"]["message"]

@@ -124,3 +124,9 @@ async def test_a_thread_keeps_its_slot_after_its_caller_gives_up():
     assert queue.is_full(1)
     release.set()
     assert await queue.run(lambda: "next") == "next"
+
+
+async def test_the_work_of_a_community_does_not_starve_its_members():
+    visitors = Visitors(FairQueue())
+    await visitors.send(*[(0, 7)] * 3, ("ann", 7))
+    assert await visitors.finish_all() == [(0, 7), ("ann", 7), (0, 7), (0, 7)]

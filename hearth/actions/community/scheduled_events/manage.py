@@ -10,7 +10,12 @@ from hearth.actions.community.scheduled_events.reminders import (
     send_reminders,
 )
 from hearth.actions.messages.automod import screen_texts
-from hearth.actions.messages.files.assets import IMAGE_BODY_BYTES, ImageChange, prepare_image_change
+from hearth.actions.messages.files.assets import (
+    IMAGE_BODY_BYTES,
+    ImageChange,
+    prepare_image_change,
+    storing_images,
+)
 from hearth.actions.voice.scheduled_events import (
     commit_event,
     event_changes,
@@ -110,6 +115,7 @@ async def get_guild_scheduled_event(scope: GuildScope, query: EventQuery) -> Sch
     EVENTS_PATH,
     lock="call",
     rate=Rate(20, per=60),
+    before_lock=storing_images("image"),
     body_bytes=IMAGE_BODY_BYTES,
     retry=refetch(ScheduledEvent, get_guild_scheduled_event),
 )
@@ -156,7 +162,13 @@ async def create_guild_scheduled_event(
     return (await _render_events(scope, [event]))[0]
 
 
-@operation("PATCH", EVENT_PATH, lock="call", body_bytes=IMAGE_BODY_BYTES)
+@operation(
+    "PATCH",
+    EVENT_PATH,
+    lock="call",
+    before_lock=storing_images("image"),
+    body_bytes=IMAGE_BODY_BYTES,
+)
 async def update_guild_scheduled_event(scope: GuildScope, body: EventPatch) -> ScheduledEventObject:
     """Update, start, end or cancel an event.
 

@@ -5,11 +5,11 @@ with its blobs instead, because any node can get the next request. Earlier versi
 reads fall back to the blobs.
 """
 
-import asyncio
 import math
 import secrets
 from collections.abc import AsyncIterator
 from contextlib import suppress
+from functools import partial
 
 from hearth.actions.messages.files.assets import as_chunks
 from hearth.core.encryption import NONCE_BYTES, seal, unseal
@@ -17,6 +17,7 @@ from hearth.core.messages.files.attachments import PendingUpload, UploadPart
 from hearth.core.messages.files.blobs import BlobNotFoundError, BlobStore
 from hearth.core.ports.errors import StorageError
 from hearth.runtime.runtime import Runtime
+from hearth.util.fair_queue import compute_threads
 
 PART_GRACE_S = 600.0
 """Protects new parts whose rows have not been written yet."""
@@ -32,7 +33,7 @@ async def write_part(runtime: Runtime, upload: PendingUpload, data: bytes) -> Up
     # A photo's location can only be stripped from the whole file, and must not reach a bucket.
     purpose = _key_purpose(upload.name, upload.offset)
     nonce = secrets.token_bytes(NONCE_BYTES)
-    sealed = await asyncio.to_thread(seal, runtime.settings.key, purpose, data, nonce)
+    sealed = await compute_threads.run(partial(seal, runtime.settings.key, purpose, data, nonce))
     try:
         blob = await runtime.files.parts.put(as_chunks(sealed), len(sealed))
     except StorageError as error:
@@ -61,7 +62,7 @@ async def join_parts(
         store = await _locate(runtime, part)
         sealed = b"".join([chunk async for chunk in store.read(part.blob)])
         purpose = _key_purpose(part.upload_name, part.start)
-        data = await asyncio.to_thread(unseal, runtime.settings.key, purpose, sealed)
+        data = await compute_threads.run(partial(unseal, runtime.settings.key, purpose, sealed))
         if data is None:
             raise BlobNotFoundError
         yield data

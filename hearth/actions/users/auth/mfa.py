@@ -1,8 +1,8 @@
 """Two-factor authentication with TOTP and backup codes (discord-userdoccers)."""
 
-import asyncio
 import secrets
 from base64 import b32encode
+from functools import partial
 from urllib.parse import quote
 
 from msgspec.structs import replace
@@ -58,6 +58,7 @@ from hearth.core.users.events import UserUpdate
 from hearth.runtime.languages import accept_language, texts_for
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import AuditDraft, GuildScope, HumanScope
+from hearth.util.fair_queue import compute_threads
 
 BACKUP_CODE_COUNT = 10
 BACKUP_CODE_ALPHABET = "abcdefghjkmnpqrstuvwxyz23456789"
@@ -73,7 +74,7 @@ async def draw_totp_secret(scope: HumanScope, body: TotpQrForm) -> TotpQr:
     # Authenticators read a colon as the end of the server's name.
     server = quote(truncate_line(runtime.settings.name.replace(":", " "), 40), safe="")
     url = f"otpauth://totp/{server}:{quote(runtime.user(caller_id).username)}?secret={secret}&issuer={server}"
-    return TotpQr(url=url, image=await asyncio.to_thread(qr_code_uri, url))
+    return TotpQr(url=url, image=await compute_threads.run(partial(qr_code_uri, url)))
 
 
 def qr_code_uri(text: str) -> str:

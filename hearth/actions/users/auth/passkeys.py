@@ -1,9 +1,9 @@
 """Passkeys: logging in with one, and managing them (discord-userdoccers)."""
 
-import asyncio
 import hashlib
 import secrets
 from collections.abc import Sequence
+from functools import partial
 
 from msgspec import UNSET
 from msgspec.structs import replace
@@ -48,6 +48,7 @@ from hearth.runtime.dispatch import dispatch
 from hearth.runtime.follow_ups import follow_up
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import HumanScope, Params, PublicScope, Scope, SystemUserScope
+from hearth.util.fair_queue import compute_threads
 
 MAX_PASSKEYS = 20
 """Maximum passkeys per user."""
@@ -155,8 +156,8 @@ async def use_passkey(scope: SystemUserScope, body: PasskeyUse) -> None:
         raise tickets.invalid_ticket_error()
     site = require_relying_party(runtime)
     try:
-        count = await asyncio.to_thread(
-            passkey_protocol.verify_assertion, site, body.challenge, body.answer, passkey
+        count = await compute_threads.run(
+            partial(passkey_protocol.verify_assertion, site, body.challenge, body.answer, passkey)
         )
     except passkey_protocol.StaleCounterError:
         message = (
@@ -232,8 +233,8 @@ async def verify_new_passkey(
     """Return the unsaved passkey that a browser has created, or raise 50035."""
     site = require_relying_party(runtime)
     try:
-        key = await asyncio.to_thread(
-            passkey_protocol.verify_registration, site, challenge, credential
+        key = await compute_threads.run(
+            partial(passkey_protocol.verify_registration, site, challenge, credential)
         )
     except InvalidCredentialError:
         raise _invalid_passkey_error() from None

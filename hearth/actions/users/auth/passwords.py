@@ -7,7 +7,6 @@ is full, these functions raise 429.
 import base64
 import secrets
 from collections.abc import Callable
-from concurrent.futures import ThreadPoolExecutor
 from functools import cache
 from typing import TYPE_CHECKING, TypeVar
 from unicodedata import normalize
@@ -30,7 +29,6 @@ MAX_PENDING_HASHES = 64
 
 HASH_THREADS = 2
 
-_hash_executor = ThreadPoolExecutor(HASH_THREADS, thread_name_prefix="argon2")
 _hash_queue = FairQueue(HASH_THREADS)
 
 
@@ -101,4 +99,4 @@ def _verify(password_hash: str, password: str) -> bool:
 async def _run_hasher(work: Callable[[], T]) -> T:
     if _hash_queue.is_full(MAX_PENDING_HASHES):
         raise rate_limited(1.0)
-    return await _hash_queue.run(work, _hash_executor)
+    return await _hash_queue.run(work)

@@ -4,6 +4,7 @@ import asyncio
 import math
 import re
 from collections.abc import Iterable
+from functools import partial
 from typing import TypeVar
 
 from aiohttp import web
@@ -31,6 +32,7 @@ from hearth.net.rest.cached_documents import CachedDocument
 from hearth.net.rest.files import CACHE_FOREVER, CACHE_REVALIDATE, FileRoutes
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
+from hearth.util.fair_queue import compute_threads
 
 T = TypeVar("T")
 
@@ -110,8 +112,9 @@ class ArchiveRoutes:
                 return await self._serve_file(request, file)
             async with self._rendering:
                 text, type = await self._render(request, path)
-                document = await asyncio.to_thread(
-                    CachedDocument, text.encode(), f"{type}; charset=utf-8", _HEADERS, gzip_level=1
+                content_type = f"{type}; charset=utf-8"
+                document = await compute_threads.run(
+                    partial(CachedDocument, text.encode(), content_type, _HEADERS, gzip_level=1)
                 )
             return document.respond(request)
         except ApiError as error:

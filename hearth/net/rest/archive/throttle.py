@@ -7,6 +7,7 @@ from typing import TypeVar
 
 from hearth.core.rate_limits import Quota, Rate
 from hearth.runtime.runtime import Runtime
+from hearth.util.fair_queue import FairQueue
 
 T = TypeVar("T")
 R = TypeVar("R")
@@ -34,7 +35,7 @@ class Throttle:
         self._runtime, self._workers = runtime, workers
         self._per_address, self._total = per_address, total
         self._addresses, self._everyone = Quota(max_keys=MAX_KEYS), Quota()
-        self._turn = asyncio.Lock()
+        self._pauses = FairQueue()
 
     def admit(self, address: str, cost: int = 1) -> float:
         """Count a request and return 0, or return the seconds to wait.
@@ -51,7 +52,7 @@ class Throttle:
 
     async def pause(self, cpu_s: float) -> None:
         """Leave the loop to chat. Pauses queue up, which bounds the CPU share of all requests."""
-        async with self._turn:
+        async with self._pauses.turn():
             await asyncio.sleep(cpu_s * PAUSE_FACTOR)
             for delay_s in BUSY_DELAYS_S:
                 if self._runtime.shedder.running:

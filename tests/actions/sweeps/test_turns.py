@@ -1,0 +1,114 @@
+"""Somebody else's slow work or backlog holds up neither a community nor a quick task."""
+
+import asyncio
+import threading
+
+import pytest
+
+from hearth.actions.messages.files.assets import IMAGE_BODY_BYTES
+from hearth.core.errors import ApiError
+from hearth.core.operations import OPERATIONS
+from hearth.runtime.scopes import GuildScope
+from hearth.runtime.state.automod import match_in_thread, slow_automod_thread
+from hearth.runtime.state.exports import ExportState
+from hearth.store.search.fts import FtsIndex
+from hearth.util.fair_queue import on_behalf_of
+from tests.support.actions.app import ANN, BOB, CAT, GUILD
+from tests.support.harness import wait_until
+from tests.support.samples.images import data_uri, still
+
+TIMEOUT_S = 10
+
+
+def start(person, work, community=0):
+    with on_behalf_of(person, community):
+        return asyncio.create_task(work)
+
+
+def test_no_image_is_stored_under_the_lock_of_a_community():
+    operations = [
+        operation
+        for operation in OPERATIONS.values()
+        if operation.body_bytes == IMAGE_BODY_BYTES and issubclass(operation.scope, GuildScope)
+    ]
+    assert len(operations) > 10
+    assert [operation.name for operation in operations if operation.before_lock is None] == []
+
+
+async def test_a_slow_avatar_does_not_delay_a_kick(app, monkeypatch):
+    images, is_working, may_finish = app.leader_of(GUILD).images, asyncio.Event(), asyncio.Event()
+    store = images.store_image
+
+    async def store_slowly(*arguments):
+        assert not is_working.is_set()
+        is_working.set()
+        await may_finish.wait()
+        return await store(*arguments)
+
+    monkeypatch.setattr(images, "store_image", store_slowly)
+    body = {"avatar": data_uri(still())}
+    change = asyncio.create_task(app.call("update_my_guild_member", BOB, body, guild_id=GUILD))
+    await is_working.wait()
+    kick = app.call("delete_guild_member", ANN, guild_id=GUILD, user_id=BOB)
+    await asyncio.wait_for(kick, TIMEOUT_S)
+    may_finish.set()
+    with pytest.raises(ApiError):
+        await change
+
+
+async def test_a_backlog_of_changes_delays_another_member_by_two(app):
+    state, finished = (await app.leader_of(GUILD).load_aggregate(GUILD)).call_state, []
+
+    async def rename(who, nick):
+        await app.call("update_my_guild_member", who, {"nick": nick}, guild_id=GUILD)
+        finished.append(who)
+
+    state.calls += 1
+    async with state.lock:
+        tasks = [asyncio.create_task(rename(BOB, f"bob {number}")) for number in range(6)]
+        await wait_until(lambda: state.calls == 7)
+        tasks.append(asyncio.create_task(rename(ANN, "ann")))
+        await wait_until(lambda: state.calls == 8)
+    state.calls -= 1
+    await asyncio.gather(*tasks)
+    assert finished.index(ANN) <= 2
+
+
+async def test_slow_matches_leave_the_quick_lane_to_others():
+    def match_slowly(budget):
+        budget.spend(10_000_000)
+        return "slow"
+
+    async with slow_automod_thread.turn():
+        slow = [start(who, match_in_thread(match_slowly), who + 10) for who in (ANN, BOB)]
+        await wait_until(lambda: slow_automod_thread._pending == 3)
+        quick = start(CAT, match_in_thread(lambda budget: budget.spend(1000) or "quick"), GUILD)
+        assert await asyncio.wait_for(quick, TIMEOUT_S) == "quick"
+    assert await asyncio.gather(*slow) == ["slow", "slow"]
+
+
+async def test_an_owners_exports_leave_a_writer_to_others():
+    exports, running, may_finish = ExportState(), [], asyncio.Event()
+
+    async def export(**whose):
+        async with exports.turn(**whose):
+            running.append(whose)
+            await may_finish.wait()
+
+    wanted = [{"user_id": ANN, "guild_id": id} for id in (1, 2, 3)] + [{"user_id": BOB}]
+    tasks = [asyncio.create_task(export(**whose)) for whose in wanted]
+    await wait_until(lambda: len(running) == 2)
+    assert running == [wanted[0], wanted[3]]
+    may_finish.set()
+    await asyncio.gather(*tasks)
+
+
+async def test_slow_searches_leave_a_reader_to_others(tmp_path):
+    index, may_finish = FtsIndex(tmp_path / "index.db"), threading.Event()
+    slow = [start(ANN, index._search(lambda _: may_finish.wait())) for _ in range(3)]
+    try:
+        assert await asyncio.wait_for(start(BOB, index._search(lambda _: "hit")), TIMEOUT_S)
+    finally:
+        may_finish.set()
+        await asyncio.gather(*slow)
+        await index.close()
