@@ -18,6 +18,7 @@ SECTIONS = (
     MEMORY := "Memory and size",
     YEAR := "A year of data",
     LIVED_IN := "A lived-in server",
+    TURNS := "One account against the rest",
     VOICE := "Voice and video",
     CLIENT := "Web client",
     WORKERS := "Workers",
@@ -135,6 +136,22 @@ METRICS = {
     ),
     "livedin.export": MetricLabel(
         LIVED_IN, _LIVED_IN, "time of an operator's export / the owner's", "×"
+    ),
+    "stalls.account": MetricLabel(
+        TURNS, "one account's most expensive input", "longest event loop stall", "ms"
+    ),
+    "stalls.bot_login": MetricLabel(
+        TURNS, "a bot logs in to 100,000 members with roles", "longest event loop stall", "ms"
+    ),
+    "turns.photo": MetricLabel(
+        TURNS, "another member keeps the workers busy", "longest wait of a photo", "s"
+    ),
+    "turns.preview_bytes": MetricLabel(TURNS, "a GIF's preview", "bytes / the original's", "×"),
+    "turns.recording_cpu": MetricLabel(
+        TURNS, "the preview of a screen recording", "CPU / resizing all frames", "×"
+    ),
+    "turns.clip_cpu": MetricLabel(
+        TURNS, "the preview of a video clip", "CPU / resizing all frames", "×"
     ),
     "year.search": MetricLabel(YEAR, f"{_YEAR}, 200 messages/s", "search p95", "ms"),
     "year.global_search": MetricLabel(
