@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -39,8 +40,12 @@ func startDiscord(t *testing.T) (listener net.Listener, games chan peer) {
 	for slot := 0; listener == nil; slot++ {
 		listener, _ = net.Listen("unix", socketPath(slot))
 	}
+	return listener, serveAsDiscord(t, listener)
+}
+
+func serveAsDiscord(t *testing.T, listener net.Listener) chan peer {
 	t.Cleanup(func() { listener.Close() })
-	games = make(chan peer, 10)
+	games := make(chan peer, 10)
 	go func() {
 		for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
 			game := newPeer(conn)
@@ -50,7 +55,7 @@ func startDiscord(t *testing.T) (listener net.Listener, games chan peer) {
 			}
 		}
 	}()
-	return listener, games
+	return games
 }
 
 func startGames(t *testing.T) (*games, func()) {
@@ -156,6 +161,28 @@ func TestACrashLeavesDiscordItsSocketAndItsLink(t *testing.T) {
 	equal(t, restoreAbandonedSockets(), true)
 	equal(t, socketNames(), "[discord-ipc-0 discord-ipc-1]")
 	expectFrame(t, connectGame(t), "from Discord")
+}
+
+func TestGamesReachASandboxedDiscord(t *testing.T) {
+	for index, socket := range []string{
+		"app/com.discordapp.DiscordCanary/discord-ipc-0",
+		".flatpak/dev.vencord.Vesktop/xdg-run/discord-ipc-0",
+		"snap.discord-canary/discord-ipc-1",
+	} {
+		t.Run(strconv.Itoa(index), func(t *testing.T) {
+			usePrivateSockets(t)
+			// A link for sandboxed games leads back to the companion, and must not end the search.
+			link := runtimePath("app/com.discordapp.Discord/discord-ipc-0")
+			check(t, os.MkdirAll(filepath.Dir(link), 0o700))
+			check(t, os.Symlink(socketPath(0), link))
+			check(t, os.MkdirAll(filepath.Dir(runtimePath(socket)), 0o700))
+			listener, err := net.Listen("unix", runtimePath(socket))
+			check(t, err)
+			serveAsDiscord(t, listener)
+			startGames(t)
+			expectFrame(t, connectGame(t), "from Discord")
+		})
+	}
 }
 
 func TestABridgeForFlatpakCausesNoLoop(t *testing.T) {

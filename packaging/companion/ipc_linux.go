@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net"
 	"os"
 	"path/filepath"
@@ -169,14 +170,36 @@ func restoreAbandonedSockets() bool {
 	return true
 }
 
-// dialDiscord returns nil if no Discord is running.
-func dialDiscord() io.ReadWriteCloser {
+// sandboxSockets are where Discord and its other clients listen if they come as a Flatpak or a Snap.
+// Folders under app/ come last, because a bridge there may lead back to this program.
+var sandboxSockets = []string{
+	".flatpak/*/xdg-run/discord-ipc-?",
+	"snap.*/discord-ipc-?",
+	"app/*/discord-ipc-?",
+}
+
+// findDiscordSockets returns the paths at which a Discord may be listening.
+func findDiscordSockets() []string {
 	var paths []string
 	for slot := range socketSlots {
 		paths = append(paths, movedSocketPath(slot))
 	}
-	paths = append(paths, runtimePath("app/com.discordapp.Discord/discord-ipc-0"), runtimePath("snap.discord/discord-ipc-0"))
-	for _, path := range paths {
+	own, _ := os.Stat(socketPath(0))
+	for _, pattern := range sandboxSockets {
+		names, _ := fs.Glob(os.DirFS(runtimePath("")), pattern)
+		for _, name := range names {
+			file, err := os.Stat(runtimePath(name))
+			if err == nil && !os.SameFile(file, own) {
+				paths = append(paths, runtimePath(name))
+			}
+		}
+	}
+	return paths
+}
+
+// dialDiscord returns nil if no Discord is running.
+func dialDiscord() io.ReadWriteCloser {
+	for _, path := range findDiscordSockets() {
 		conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: path})
 		if err != nil {
 			continue
