@@ -26,6 +26,7 @@ cluster:
 
 # Each pod has a volume, which survives `helm uninstall`. Don't use NFS or SMB.
 persistence:
+  # After you raise this, `helm upgrade` prints the command that enlarges existing volumes.
   size: 20Gi
   storageClass: ""
 

@@ -95,7 +95,9 @@ async def test_one_server_is_installed_upgraded_rolled_back_and_restored(
         "extraVolumes": [{"name": "backups", "persistentVolumeClaim": {"claimName": "backups"}}],
         "extraVolumeMounts": [{"name": "backups", "mountPath": "/backups"}],
     }
-    assert f"http://{DOMAIN}/" in kubernetes.run(code_blocks("Install one server", PAGE)[1])
+    output = kubernetes.run(code_blocks("Install one server", PAGE)[1])
+    assert f"http://{DOMAIN}/" in output
+    assert "patch pvc" not in output
     lived = await use_from_laptop(kubernetes)
     backup = await back_up(server, Path("/backups/hearth"))
     (place / "hearth-backups.key").write_text(backup["key"])
@@ -108,6 +110,12 @@ async def test_one_server_is_installed_upgraded_rolled_back_and_restored(
     del kubernetes.values["image"]
     await wait_for_ingress(kubernetes)
     assert await history(server, lived) == [*TEXTS, FILE]
+
+    # The StatefulSet keeps its first size, and the notes lead to the larger volume.
+    kubernetes.values["persistence"] = {"size": "50Gi"}
+    resize = kubernetes.run(UPGRADE).strip().splitlines()[-1]
+    patched = kubernetes.run(f"{resize} --dry-run=client --output json")
+    assert json.loads(patched)["spec"]["resources"]["requests"] == {"storage": "50Gi"}
 
     kubernetes.lose_volume("hearth-0")
     kubernetes.run(RESTORE)

@@ -19,6 +19,29 @@ helm.sh/chart: hearth-{{ .Chart.Version | replace "+" "_" }}
 {{ ternary .Values.cluster.replicas 1 .Values.cluster.enabled }}
 {{- end }}
 
+{{/* Kubernetes rejects any change to a StatefulSet's claim template, so it keeps its first size. */}}
+{{- define "hearth.templateSize" -}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "hearth.name" .) -}}
+{{ (first .spec.volumeClaimTemplates).spec.resources.requests.storage }}
+{{- else -}}
+{{ .Values.persistence.size }}
+{{- end }}
+{{- end }}
+
+{{/* The claims that have, or will get, another size than persistence.size, separated by spaces. */}}
+{{- define "hearth.claimsToResize" -}}
+{{- $names := list }}
+{{- range include "hearth.replicas" . | int | until }}
+{{- $name := printf "data-%s-%d" (include "hearth.name" $) . }}
+{{- $claim := lookup "v1" "PersistentVolumeClaim" $.Release.Namespace $name }}
+{{- $size := dig "spec" "resources" "requests" "storage" (include "hearth.templateSize" $) $claim }}
+{{- if ne $size (toString $.Values.persistence.size) }}
+{{- $names = append $names $name }}
+{{- end }}
+{{- end }}
+{{- join " " $names }}
+{{- end }}
+
 {{/* The UDP ports for media, separated by spaces. */}}
 {{- define "hearth.voicePorts" -}}
 {{- $first := int .Values.voice.port -}}

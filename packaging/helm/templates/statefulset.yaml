@@ -119,7 +119,7 @@ spec:
     - metadata: {name: data}
       spec:
         accessModes: [ReadWriteOnce]
-        resources: {requests: {storage: {{ .Values.persistence.size }}}}
+        resources: {requests: {storage: {{ include "hearth.templateSize" . }}}}
         {{- with .Values.persistence.storageClass }}
         storageClassName: {{ quote . }}
         {{- end }}
