@@ -193,7 +193,7 @@ function start(): void {
   resume();
   keepStatus();
   createRoot(watchAccount);
-  createRoot(rejoinAfterReload);
+  createRoot(() => rejoinAfterReload({ isApp: isApp() }));
   watchUpdates();
   tellOfLimits((seconds) => say(refusals.slowed({ time: duration(seconds) })));
   whenStyled(() => render(() => <App />, document.getElementById("root") as HTMLElement));

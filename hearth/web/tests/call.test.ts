@@ -665,24 +665,29 @@ test("a call ends without an answer even if no event says so, and frees the push
 });
 
 test.each([
-  ["rings", 1],
-  ["was answered", 0],
-])("after a reload, a call that %s and has ended is placed %d times", async (state, count) => {
-  vi.spyOn(performance, "getEntriesByType").mockReturnValue([{ type: "reload" } as PerformanceNavigationTiming]);
-  const loadPage = () => onTestFinished(createRoot((dispose) => (rejoinAfterReload(), dispose)));
-  onTestFinished(() => sessionStorage.clear());
-  loadPage();
-  const fetch = await ringGroup();
-  if (state === "was answered") update({ user_id: bob.id, session_id: "bob", guild_id: null, channel_id: GROUP });
-  dispatchEvent(new Event("pagehide"));
-  leave();
-  receive("CALL_DELETE", { channel_id: GROUP });
-  fetch.mockClear();
-  loadPage();
-  await vi.advanceTimersByTimeAsync(0);
-  await connectToGroup();
-  expect(rings(fetch)).toBe(count);
-});
+  { state: "rings", type: "reload", isApp: false, count: 1 },
+  { state: "was answered", type: "reload", isApp: false, count: 0 },
+  { state: "rings", type: "navigate", isApp: false, count: 0 },
+  { state: "rings", type: "navigate", isApp: true, count: 1 },
+])(
+  "after a $type (app: $isApp), a call that $state and has ended is placed $count times",
+  async ({ state, type, isApp, count }) => {
+    vi.spyOn(performance, "getEntriesByType").mockReturnValue([{ type } as PerformanceNavigationTiming]);
+    const loadPage = () => onTestFinished(createRoot((dispose) => (rejoinAfterReload({ isApp }), dispose)));
+    onTestFinished(() => sessionStorage.clear());
+    loadPage();
+    const fetch = await ringGroup();
+    if (state === "was answered") update({ user_id: bob.id, session_id: "bob", guild_id: null, channel_id: GROUP });
+    dispatchEvent(new Event("pagehide"));
+    leave();
+    receive("CALL_DELETE", { channel_id: GROUP });
+    fetch.mockClear();
+    loadPage();
+    await vi.advanceTimersByTimeAsync(0);
+    await connectToGroup();
+    expect(rings(fetch)).toBe(count);
+  },
+);
 
 test("an answered call continues, also after the other person has left", async () => {
   await ringGroup();

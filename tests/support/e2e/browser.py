@@ -10,6 +10,7 @@ from typing import Any
 
 from playwright.async_api import Browser, ConsoleMessage, Page, expect
 
+from tests.support.e2e.phone import IPHONE
 from tests.support.harness import PASSWORD, POLL_INTERVAL_S, Client, Server, poll_until
 from tests.support.requirements import CACHE
 
@@ -153,6 +154,7 @@ class WebUser:
         `host` is another name for the server's, and `url` the address of a proxy.
         `path` is the first page instead of Friends, which is cheaper than to navigate afterward.
         `service_workers="allow"` starts the service worker.
+        `user_agent=IPHONE` also applies WebKit's rules about taps.
         Animations are off unless `reduced_motion="no-preference"`, because the CPU draws them.
         """
         context.setdefault("reduced_motion", "reduce")
@@ -165,6 +167,8 @@ class WebUser:
         async with await instance.page.add_init_script(store_token_js(token)):
             # Every page in a call has a script, so calls keep their latency.
             await instance.page.add_init_script(script or LARGE_AUDIO_BUFFER_JS)
+            if context.get("user_agent") == IPHONE:
+                await instance.page.add_init_script(path=Path(__file__).with_name("webkit_taps.js"))
             await instance.page.goto(url + (path or "/channels/@me"))
         if not path.startswith(("/settings", "/console")):  # These don't show the connection.
             await instance.connected()

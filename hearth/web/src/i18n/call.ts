@@ -33,6 +33,8 @@ export const call = texts("call", {
   pocket: {
     title: "Pocket mode",
     hint: "Don't lock your phone. That can turn off the microphone.",
+    maySleep:
+      "Hearth can't keep this screen awake, and locking can turn off the microphone. Turn off auto-lock and any battery saver in your phone's settings.",
     muted: "Microphone off",
     unmuted: "Microphone on",
     sharing: "You're sharing your screen.",

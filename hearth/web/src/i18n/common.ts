@@ -4,7 +4,8 @@ import { texts } from "./index.ts";
 export const common = texts("common", {
   copy: "Copy",
   copied: "Copied.",
-  notCopied: "Couldn't copy to the clipboard. Select the text and copy it manually.",
+  copyFailed: "Couldn't copy",
+  copyByHand: "Try again, or copy this text yourself",
   entries: { one: "{count} entry:", other: "{count} entries:" },
   tryAgain: "Try again",
   proxyLogin: "Your login for this site has expired. Your drafts are saved.",

@@ -39,13 +39,16 @@ function saveCall(call: SavedCall | null): void {
   }
 }
 
-/** Return the saved call once. Duplicated and restored tabs inherit the storage, so only a reload counts. */
-function takeSavedCall(): SavedCall | null {
+/**
+ * Return the saved call once. Duplicated and restored tabs inherit the storage, so in a tab only a reload counts.
+ * In an installed app, every navigation does, because iOS loads a tapped notification's URL into the running app.
+ */
+function takeSavedCall(isApp: boolean): SavedCall | null {
   try {
     const call = JSON.parse(sessionStorage.getItem(STORAGE_KEY) ?? "null") as SavedCall | null;
     saveCall(null);
     const [navigation] = performance.getEntriesByType("navigation") as PerformanceNavigationTiming[];
-    return navigation?.type === "reload" ? call : null;
+    return isApp || navigation?.type === "reload" ? call : null;
   } catch {
     return null;
   }
@@ -65,8 +68,8 @@ function rejoin(call: SavedCall): void {
 }
 
 /** Save the call when the page unloads, and rejoin the call that the previous page saved. */
-export function rejoinAfterReload(): void {
-  let pending = takeSavedCall();
+export function rejoinAfterReload({ isApp }: { isApp: boolean }): void {
+  let pending = takeSavedCall(isApp);
   let timer: ReturnType<typeof setTimeout> | undefined;
   addEventListener("pagehide", () => saveCall(currentCall() ?? pending));
   createEffect(() => {

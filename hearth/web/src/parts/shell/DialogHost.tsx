@@ -4,10 +4,11 @@ import { whenSettled } from "../../store/shell/settled.ts";
 import { lazy } from "../../ui/loading/lazy.ts";
 import { doomed, setDoomed } from "../messages/messageMenu.ts";
 import { dialog, question } from "./dialogs.ts";
+import { lazyForm } from "./lazyForm.ts";
 
 const Confirm = lazy(() => import("./Confirm.tsx"));
 const DeleteMessage = lazy(() => import("../messages/DeleteMessage.tsx"));
-const Dialogs = lazy(() => import("./Dialogs.tsx"));
+const Dialogs = lazyForm(() => import("./Dialogs.tsx"));
 
 export function DialogHost(): JSX.Element {
   whenSettled(() => Promise.all([Confirm.preload(), DeleteMessage.preload()]));

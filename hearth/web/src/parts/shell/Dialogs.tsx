@@ -1,6 +1,7 @@
 // Renders the open dialog. Those of a call are in the call's chunk.
 import { type JSX, Match, Suspense, Switch } from "solid-js";
 import { lazy } from "../../ui/loading/lazy.ts";
+import { lazyForm } from "./lazyForm.ts";
 import { channels } from "../../store/guilds/channels.ts";
 import { closeDialog, dialog } from "./dialogs.ts";
 import { AddGuild } from "../guilds/AddGuild.tsx";
@@ -41,9 +42,9 @@ import { Person } from "../moderation/members/Person.tsx";
 import { Access } from "../moderation/members/Access.tsx";
 import { ViewAs } from "../moderation/members/ViewAs.tsx";
 
-const EditChannelStatus = lazy(() => import("../voice/EditChannelStatus.tsx"));
-const EditVoiceRoom = lazy(() => import("../voice/EditVoiceRoom.tsx"));
-const StageTopic = lazy(() => import("../voice/StageTopic.tsx"));
+const EditChannelStatus = lazyForm(() => import("../voice/EditChannelStatus.tsx"));
+const EditVoiceRoom = lazyForm(() => import("../voice/EditVoiceRoom.tsx"));
+const StageTopic = lazyForm(() => import("../voice/StageTopic.tsx"));
 const Soundboard = lazy(() => import("../voice/soundboard/Soundboard.tsx"));
 
 /** Return the open dialog if it is of this kind. */

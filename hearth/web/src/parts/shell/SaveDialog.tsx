@@ -1,6 +1,5 @@
 // Downloads files, and hands them to the share sheet.
 import { createEffect, createSignal, type JSX, on, onCleanup, Show } from "solid-js";
-import { render } from "solid-js/web";
 import { loadFile } from "../../actions/shell/loadFile.ts";
 import { onLink } from "../../core/api/link.ts";
 import { files } from "../../i18n/files.ts";
@@ -9,6 +8,7 @@ import { publicOrigin } from "../../store/shell/origins.ts";
 import { Button } from "../../ui/Button.tsx";
 import { copy } from "../../ui/clipboard.ts";
 import { Dialog } from "../../ui/Dialog.tsx";
+import { renderAbovePage } from "../../ui/renderAbovePage.ts";
 import styles from "./SaveDialog.module.css";
 
 const text = files.saving;
@@ -91,10 +91,5 @@ function SaveDialog(props: { items: SaveItem[]; fallback?: Fallback; onClose: ()
 
 /** Show the dialog on any screen, also above another dialog. */
 export function openSaveDialog(items: SaveItem[], fallback?: Fallback): void {
-  const host = document.body.appendChild(document.createElement("div"));
-  const close = () => {
-    dispose();
-    host.remove();
-  };
-  const dispose = render(() => <SaveDialog items={items} fallback={fallback} onClose={close} />, host);
+  renderAbovePage((close) => <SaveDialog items={items} fallback={fallback} onClose={close} />);
 }

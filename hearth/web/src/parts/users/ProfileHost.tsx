@@ -3,12 +3,13 @@ import { createEffect, createMemo, type JSX, on, onCleanup, Show, Suspense } fro
 import { lazy } from "../../ui/loading/lazy.ts";
 import { place } from "../../store/shell/place.ts";
 import { dialog } from "../shell/dialogs.ts";
+import { lazyForm } from "../shell/lazyForm.ts";
 import { TopLayer } from "./TopLayer.tsx";
 import { listenForUserMenu, showUserMenu, userMenu } from "./userMenu.ts";
 import { hideProfile, shownProfile } from "./profile.ts";
 import { switching } from "../shell/keyboard/switcher.ts";
 
-const Profile = lazy(() => import("./Profile.tsx"));
+const Profile = lazyForm(() => import("./Profile.tsx"));
 const UserContextMenu = lazy(() => import("./UserContextMenu.tsx"));
 
 function closeBoth(): void {

@@ -1,5 +1,5 @@
 // A black screen that ignores touches and stays awake, because a locked phone turns off a call's microphone.
-import { createEffect, createSignal, type JSX, onCleanup, onMount, Show } from "solid-js";
+import { createMemo, createSignal, type JSX, onCleanup, onMount, Show } from "solid-js";
 import { canBeHeard, usesPushToTalk } from "../../actions/voice/voiceTalk.ts";
 import { setCameraOn } from "../../actions/voice/voiceVideo.ts";
 import { call } from "../../i18n/call.ts";
@@ -21,7 +21,9 @@ export default function PocketMode(): JSX.Element {
   const isOpen = () => canBeHeard() && !usesPushToTalk();
   const unlock = () => setInPocket(false);
   coverPage();
-  createEffect(() => isInCall() && keepScreenOn());
+  const needsScreen = createMemo(isInCall);
+  const screenLock = createMemo(() => (needsScreen() ? keepScreenOn() : undefined));
+  const maySleep = () => screenLock()?.() ?? false;
   onMount(() => {
     dialog.showModal();
     if (own.camera) void attempt(() => setCameraOn(false));
@@ -51,7 +53,11 @@ export default function PocketMode(): JSX.Element {
         <Show when={own.screen}>
           <p>{text.sharing}</p>
         </Show>
-        <p>{text.hint}</p>
+        <Show when={maySleep()} fallback={<p>{text.hint}</p>}>
+          <p class={styles.warning} role="alert">
+            {text.maySleep}
+          </p>
+        </Show>
       </div>
       <button type="button" class="unseen" onClick={unlock}>
         {text.exit}

@@ -39,14 +39,14 @@ export function EventCard(props: { event: Planned; whole: boolean; reload: () =>
     props.onLeave();
   };
   const door = () => [channel(), ...channelTree(event.guild_id).flatMap((branch) => branch.channels)].find((one) => isWritten(one) && may(one, "CREATE_INSTANT_INVITE"));
-  const invite = async (channelId: string) => {
+  const createLink = async (channelId: string) => {
     const { code } = await createInvite(channelId, { max_age: WEEK_S, max_uses: 0 });
-    await copy(`${publicOrigin()}/invite/${code}?event=${event.id}`);
+    return `${publicOrigin()}/invite/${code}?event=${event.id}`;
   };
   const items = (): MenuItem[] => {
     const list: MenuItem[] = [{ text: text.copyLink, icon: "link", run: () => void copy(`${publicOrigin()}/events/${event.guild_id}/${event.id}`) }];
     const entrance = door();
-    if (entrance) list.push({ text: text.copyInvite, icon: "mail", run: () => void attempt(() => invite(entrance.id)) });
+    if (entrance) list.push({ text: text.copyInvite, icon: "mail", run: () => void attempt(() => copy(createLink(entrance.id))) });
     if (!mayChange(event)) return list;
     list.push({ text: text.edit, icon: "pencil", apart: true, run: props.onEdit });
     if (running()) list.push({ text: text.end, icon: "stop", run: () => ask(text.ask.end, () => changeEvent(event, { status: Status.COMPLETED })) });
