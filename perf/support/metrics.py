@@ -19,6 +19,7 @@ SECTIONS = (
     YEAR := "A year of data",
     LIVED_IN := "A lived-in server",
     TURNS := "One account against the rest",
+    WIDE := "Every feature",
     VOICE := "Voice and video",
     CLIENT := "Web client",
     WORKERS := "Workers",
@@ -44,6 +45,7 @@ _VISIT = "a first visit until it is quiet, with the offline copy"
 _UPLINK = "audio lost or late, and frame rate, worst viewer"
 _YEAR = "1 million messages, 10,000 files"
 _LIVED_IN = "three years old, 100,000 members, 21,000 threads"
+_WIDE = "the worst case, with ten times the data and the input"
 _COSTS = "CPU of leaders / workers / Cassandra / PostgreSQL / Valkey"
 _SPEECH_CASES = "speech: clean / quiet / with typing / with a fan"
 _TUNNEL = "HTTPS only, {}: Chromium / Firefox"
@@ -153,6 +155,10 @@ METRICS = {
     "turns.clip_cpu": MetricLabel(
         TURNS, "the preview of a video clip", "CPU / resizing all frames", "×"
     ),
+    "wide.cpu": MetricLabel(WIDE, _WIDE, "CPU / at the usual size", "×"),
+    "wide.memory": MetricLabel(WIDE, _WIDE, "peak memory / at the usual size", "×"),
+    "wide.stall": MetricLabel(WIDE, _WIDE, "longest event loop stall", "ms"),
+    "wide.read_marks": MetricLabel(WIDE, "marking 4,000 posts as read", "CPU / 400 posts", "×"),
     "year.search": MetricLabel(YEAR, f"{_YEAR}, 200 messages/s", "search p95", "ms"),
     "year.global_search": MetricLabel(
         YEAR, "1.1 million messages in 20 guilds, 200 messages/s", "global search p95", "ms"

@@ -52,6 +52,9 @@ COMMANDS = frozenset(
         CHANNEL_INFO,
     }
 )
+CLIENT_OPCODES = COMMANDS | {HEARTBEAT, QOS_HEARTBEAT, IDENTIFY, RESUME, READ_MARKS}
+"""All opcodes that have an effect."""
+
 IGNORED_OPCODES = frozenset({5, 12, 18, 19, 20, 21, 22, 28, 29, 30, 35, 38, 39, 41})
 """Opcodes that Discord's own clients send and that have no effect here."""
 
@@ -267,6 +270,8 @@ class GatewayProtocol:
             return CloseGateway(DECODE_ERROR)
 
     def _handle_opcode(self, op: int, d: bytes, now: float) -> GatewayAction | None:
+        if op not in CLIENT_OPCODES:
+            return None if op in IGNORED_OPCODES else CloseGateway(UNKNOWN_OPCODE)
         if op == HEARTBEAT:
             self._heartbeat_at = now
             return Heartbeat(_seq.decode(d))
@@ -277,10 +282,6 @@ class GatewayProtocol:
             return self._start_session(parse_identify(d))
         if op == RESUME:
             return self._start_session(_resume.decode(d))
-        if op in IGNORED_OPCODES:
-            return None
-        if op not in COMMANDS and op != READ_MARKS:
-            return CloseGateway(UNKNOWN_OPCODE)
         if not self.is_identified:
             return CloseGateway(NOT_AUTHENTICATED)
         return _read_marks.decode(d) if op == READ_MARKS else GatewayCommand(op, d)

@@ -77,8 +77,7 @@ class Meter:
     async def wait_for_threads(self) -> bool:
         """Wait for the work in all thread pools, and return whether there was any."""
         running = self._running.copy()
-        while not all(future.done() for future in running):  # noqa: ASYNC110
-            await asyncio.sleep(0.0005)
+        await asyncio.gather(*map(asyncio.wrap_future, running), return_exceptions=True)
         return bool(running)
 
     @contextmanager

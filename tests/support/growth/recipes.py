@@ -42,6 +42,7 @@ def old_objects(manifest: LivedIn) -> dict[str, Any]:
         "popular_poll": manifest.poll,
         "regular": manifest.users["regular"],
         "busy": manifest.users["busy"],
+        "old_bot": manifest.users["bot"],
     }
     return {kind: {"id": id} for kind, id in ids.items()}
 

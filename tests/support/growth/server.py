@@ -24,7 +24,7 @@ from tests.support.growth.event_loop import get_skipping_loop
 from tests.support.growth.meter import Meter
 from tests.support.growth.recipes import GROWTH_RECIPES, old_objects
 from tests.support.lived_in.fill import fill
-from tests.support.lived_in.model import Shape
+from tests.support.lived_in.model import SEED, LivedIn, Shape
 from tests.support.sweeps.tenant import Tenant
 
 JOBS = {job.name: job for job in (*LOG_JOBS, *CLEANUP_JOBS, *EMAIL_JOBS)}
@@ -50,6 +50,8 @@ class _LoopClock(FakeClock):
 class SweptServer:
     """A data directory, and the objects in it that all cases share. It needs a `SkippingLoop`."""
 
+    manifest: LivedIn
+
     def __init__(self, data: Path, meter: Meter) -> None:
         self.data = data
         self._meter = meter
@@ -58,12 +60,13 @@ class SweptServer:
         self._bots: set[int] = set()
         self._wall = time.time()
 
-    async def create(self, shape: Shape) -> None:
+    async def create(self, shape: Shape, seed: int = SEED) -> None:
         """Generate the data, add the accounts that most requests need, and let all jobs finish."""
         self.data.mkdir(mode=0o700)
         async with self._open(self.data) as tenant:
             app = tenant.app
-            objects = old_objects(await fill(app.leaders, shape))
+            self.manifest = await fill(app.leaders, shape, seed)
+            objects = old_objects(self.manifest)
             tenant.objects |= objects
             tenant.ancestors |= {kind: {kind} for kind in objects}
             for kind in ("moderator", "member", "bot"):

@@ -1,4 +1,4 @@
-"""Generates three years of a server's life as rows and log entries, the same on every run."""
+"""Generates three years of a server's life as rows and log entries, which a seed decides."""
 
 import json
 import random
@@ -33,7 +33,7 @@ from hearth.core.users.relationships import Relationship, RelationshipType
 from hearth.core.users.usernames import skeleton
 from perf.support.seed import BOT_FLAGS, create_token
 from perf.support.year_dataset import EMOJI, ActiveChannel, enrich, later_changes, vocabulary
-from tests.support.lived_in.model import ACCOUNTS, LivedIn, Shape
+from tests.support.lived_in.model import ACCOUNTS, SEED, LivedIn, Shape
 
 HOUR_MS, DAY_MS = 3_600_000, 86_400_000
 AGE_MS = 3 * 365 * DAY_MS
@@ -56,13 +56,13 @@ STAFF_PERMISSIONS = (
 class Content:
     """The server as of `now_ms`. `entries` are in the order in which the log must get them."""
 
-    def __init__(self, shape: Shape, now_ms: int, password_hash: str) -> None:
+    def __init__(self, shape: Shape, now_ms: int, password_hash: str, seed: int = SEED) -> None:
         self.rows: list[Struct] = []
         self.entries: list[LogEntry] = []
         self._shape = shape
         self._now_ms = now_ms
         self._founded_ms = now_ms - AGE_MS
-        self._rng = random.Random(7)
+        self._rng = random.Random(seed)
         self._id_count = 0
         self._words = vocabulary()
         self._word_weights = [*accumulate(1 / (i + 2.7) for i in range(len(self._words)))]

@@ -10,13 +10,13 @@ from hearth.runtime.runtime import Runtime
 from perf.support.year_dataset import CHUNK, finish_consumers
 from tests.support.harness import PASSWORD
 from tests.support.lived_in.content import Content
-from tests.support.lived_in.model import LivedIn, Shape
+from tests.support.lived_in.model import SEED, LivedIn, Shape
 
 
-async def fill(leaders: Sequence[Runtime], shape: Shape) -> LivedIn:
+async def fill(leaders: Sequence[Runtime], shape: Shape, seed: int = SEED) -> LivedIn:
     """Add the lived-in server as of the leaders' clock, and leave no background work pending."""
     now_ms = int(leaders[0].clock.wall() * 1000)
-    content = Content(shape, now_ms, await hash_password(PASSWORD))
+    content = Content(shape, now_ms, await hash_password(PASSWORD), seed)
     await leaders[0].metadata.commit(content.rows, [])
     for start in range(0, len(content.entries), CHUNK):
         by_aggregate = defaultdict[int, list[LogEntry]](list)

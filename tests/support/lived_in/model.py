@@ -5,6 +5,9 @@ from msgspec import Struct, structs
 FULL, SMALL = 1.0, 0.01
 """The size factors of benchmarks and of tests."""
 
+SEED = 7
+"""Gives the same data on every run."""
+
 MANIFEST_FILE = "lived-in.json"
 """The file in the data directory that has the `LivedIn`."""
 

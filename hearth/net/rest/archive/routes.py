@@ -3,7 +3,7 @@
 import asyncio
 import math
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from functools import partial
 from typing import TypeVar
 
@@ -56,10 +56,19 @@ RETRY_AFTER_S = 10
 SITEMAP_ENTRIES = 50_000
 """The most that the sitemap protocol allows in one file."""
 
-_PAGE = re.compile(r"/archive/(\d+)(?:/(\d+|feed\.xml))?")
-_FILE = re.compile(r"/archive/(\d+)/(\d+)/files/(\d+)/(\d+)/[^/]+")
-_SITEMAP = re.compile(r"/sitemap-(\d+)-(\d+)\.xml")
-"""Sitemaps are at the root, because one may list only URLs below its own directory."""
+ROUTES = {
+    "robots": re.compile(r"/robots\.txt"),
+    "style": re.compile(re.escape(STYLE_PATH)),
+    "directory": re.compile(r"/archive"),
+    "channel": re.compile(r"/archive/(\d+)"),
+    "feed": re.compile(r"/archive/(\d+)/feed\.xml"),
+    "post": re.compile(r"/archive/(\d+)/(\d+)"),
+    "file": re.compile(r"/archive/(\d+)/(\d+)/files/(\d+)/(\d+)/[^/]+"),
+    # Sitemaps are at the root, because one may list only URLs below its own directory.
+    "sitemap index": re.compile(r"/sitemap\.xml"),
+    "sitemap": re.compile(r"/sitemap-(\d+)-(\d+)\.xml"),
+}
+"""The paths by name. Each group is an ID."""
 
 _XML = '<?xml version="1.0" encoding="utf-8"?>'
 
@@ -94,24 +103,25 @@ class ArchiveRoutes:
     async def respond(self, request: web.BaseRequest, address: str) -> web.StreamResponse:
         """Handle a GET or HEAD request from `address`, which is a rate limit key."""
         path = request.path.removesuffix("/")
-        if path == "/robots.txt":  # After a 429 here, a crawler would drop the whole site.
+        route, ids = _find_route(path)
+        if route == "robots":  # After a 429 here, a crawler would drop the whole site.
             return web.Response(text=_ROBOTS.format(origin=self._runtime.settings.origin))
-        if path == STYLE_PATH:
+        if route == "style":
             response = self._style.respond(request)
             if request.query.get("v") == STYLE_VERSION:
                 response.headers["Cache-Control"] = CACHE_FOREVER
             return response
-        file = _FILE.fullmatch(path)
-        if self._runtime.shedder.is_overloaded or (not file and self._rendering.locked()):
+        is_file = route == "file"
+        if self._runtime.shedder.is_overloaded or (not is_file and self._rendering.locked()):
             return await self._refuse(request, RETRY_AFTER_S)
-        throttle = self._file_throttle if file else self._page_throttle
+        throttle = self._file_throttle if is_file else self._page_throttle
         if wait_s := throttle.admit(address, SITEMAP_COST if path.startswith("/sitemap") else 1):
             return await self._refuse(request, wait_s)
         try:
-            if file:
-                return await self._serve_file(request, file)
+            if is_file:
+                return await self._serve_file(request, ids)
             async with self._rendering:
-                text, type = await self._render(request, path)
+                text, type = await self._render(request, route, ids)
                 content_type = f"{type}; charset=utf-8"
                 document = await compute_threads.run(
                     partial(CachedDocument, text.encode(), content_type, _HEADERS, gzip_level=1)
@@ -130,41 +140,44 @@ class ArchiveRoutes:
         text = get_translations(_language(request)).archive.try_later
         return web.Response(status=429, text=text, headers={"Retry-After": str(math.ceil(wait_s))})
 
-    async def _render(self, request: web.BaseRequest, path: str) -> tuple[str, str]:
+    async def _render(
+        self, request: web.BaseRequest, route: str | None, ids: Sequence[str]
+    ) -> tuple[str, str]:
         """Return a document and its content type."""
-        if found := _PAGE.fullmatch(path):
-            return await self._render_channel(request, _parse_id(found[1]), found[2])
-        after = _parse_id(request.query.get("after", "0")) if path == "/archive" else 0
-        if path == "/archive" and (channels := await self._list_channels(after)):
+        if route in ("channel", "feed", "post"):
+            return await self._render_channel(request, route, [*map(_parse_id, ids)])
+        after = _parse_id(request.query.get("after", "0")) if route == "directory" else 0
+        if route == "directory" and (channels := await self._list_channels(after)):
             locales = {channel.locale for channel in channels}
             pages = self._pages(locales.pop() if len(locales) == 1 else _language(request))
             return await pages.directory(channels, after), "text/html"
-        if path == "/sitemap.xml" and (channels := await self._list_channels()):
+        if route == "sitemap index" and (channels := await self._list_channels()):
             paths = [
                 f"/sitemap-{channel.id}-{before}.xml"
                 for channel in channels
                 for before in await self._read(list_archive_sitemaps, channel_id=channel.id)
             ]
             return await self._render_sitemap("sitemapindex", "sitemap", paths[:SITEMAP_ENTRIES])
-        if found := _SITEMAP.fullmatch(path):
-            channel_id, before = map(_parse_id, found.groups())
-            ids = await self._read(get_archive_sitemap, channel_id=channel_id, before=before)
+        if route == "sitemap":
+            channel_id, before = map(_parse_id, ids)
+            posts = await self._read(get_archive_sitemap, channel_id=channel_id, before=before)
             # The channel is always listed, because an empty sitemap is invalid.
-            paths = [f"/archive/{channel_id}", *(f"/archive/{channel_id}/{id}" for id in ids)]
+            paths = [f"/archive/{channel_id}", *(f"/archive/{channel_id}/{id}" for id in posts)]
             return await self._render_sitemap("urlset", "url", paths)
         raise ApiError(ROUTE_NOT_FOUND)
 
     async def _render_channel(
-        self, request: web.BaseRequest, channel_id: int, part: str | None
+        self, request: web.BaseRequest, route: str, ids: list[int]
     ) -> tuple[str, str]:
-        if part == "feed.xml":
+        channel_id = ids[0]
+        if route == "feed":
             page = await self._read(list_archive_posts, channel_id=channel_id, before=0)
             return _XML + await self._pages(page.channel.locale).feed(page), ATOM
-        if part is None:
+        if route == "channel":
             before = _parse_id(request.query.get("before", "0"))
             page = await self._read(list_archive_posts, channel_id=channel_id, before=before)
             return await self._pages(page.channel.locale).channel(page, before), "text/html"
-        id, after = _parse_id(part), _parse_id(request.query.get("after", "0"))
+        id, after = ids[1], _parse_id(request.query.get("after", "0"))
         page = await self._read(get_archive_post, channel_id=channel_id, post_id=id, after=after)
         return await self._pages(page.channel.locale).post(page, after), "text/html"
 
@@ -174,9 +187,9 @@ class ArchiveRoutes:
         namespace = "http://www.sitemaps.org/schemas/sitemap/0.9"
         return _XML + tag(root, *entries, xmlns=namespace), "application/xml"
 
-    async def _serve_file(self, request: web.BaseRequest, ids: re.Match[str]) -> web.StreamResponse:
+    async def _serve_file(self, request: web.BaseRequest, ids: Sequence[str]) -> web.StreamResponse:
         names = "channel_id", "post_id", "message_id", "file_id"
-        params = dict[str, int](zip(names, map(_parse_id, ids.groups()), strict=True))
+        params = dict[str, int](zip(names, map(_parse_id, ids), strict=True))
         await self._file_throttle.pause(READ_CPU_S)
         found = await dispatch(self._runtime, get_archive_file, SYSTEM, params)
         return await FileRoutes(self._runtime).serve_public(request, found)
@@ -196,6 +209,14 @@ class ArchiveRoutes:
     def _pages(self, locale: str) -> Pages:
         settings = self._runtime.settings
         return Pages(settings.identity, settings.origin, locale, self._page_throttle)
+
+
+def _find_route(path: str) -> tuple[str | None, Sequence[str]]:
+    """Return the name of a path's route, and the IDs in the path."""
+    for name, pattern in ROUTES.items():
+        if found := pattern.fullmatch(path):
+            return name, found.groups()
+    return None, ()
 
 
 def _language(request: web.BaseRequest) -> str:

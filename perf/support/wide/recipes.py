@@ -1,0 +1,43 @@
+"""Further kinds of objects for the placeholders of cases."""
+
+from typing import Any
+
+from perf.support.year_dataset import vocabulary
+from tests.support.growth.recipes import GROWTH_RECIPES
+from tests.support.sweeps.recipes import TEXT, after, result
+from tests.support.sweeps.tenant import Tenant
+
+
+async def word(tenant: Tenant) -> str:
+    """Return the most common word in messages. Some members' names start with it."""
+    return vocabulary()[0]
+
+
+async def kicked_member(tenant: Tenant) -> int:
+    member_id = await tenant.recipes["member"](tenant)
+    await tenant.call("delete_guild_member", user_id=str(member_id))
+    return member_id
+
+
+async def kick(tenant: Tenant) -> Any:
+    await kicked_member(tenant)
+    listed = await tenant.call("list_moderator_actions", query={"limit": 1})
+    return listed["actions"][0]
+
+
+async def top_role(tenant: Tenant) -> str:
+    roles = await tenant.call("list_guild_roles")
+    return next(role["id"] for role in roles if role["name"] == "top")
+
+
+WIDE_RECIPES = {
+    **GROWTH_RECIPES,
+    **{each.__name__: each for each in (word, kicked_member, kick, top_role)},
+    "promoted_bot": after(
+        "bot", "add_guild_member_role", by="owner", user_id="{bot}", role_id="{top_role}"
+    ),
+    "public_reply": result("create_message", TEXT, channel_id="{public_post}", file="files[0]"),
+    "public_file": result(
+        "get_message", pick="attachments.0", channel_id="{public_post}", message_id="{public_reply}"
+    ),
+}

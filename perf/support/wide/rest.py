@@ -1,0 +1,79 @@
+"""The cases of the REST API, and of the operations behind the operator's console."""
+
+import json
+from collections.abc import Callable, Iterator
+from functools import partial
+from typing import Any
+
+import aiohttp
+
+from hearth.core.operations import OPERATIONS
+from hearth.net.admin_client import send_admin_request
+from perf.support.harness import BenchmarkError
+from perf.support.wide import files
+from perf.support.wide.inputs import FILE_INPUTS, INPUTS
+from perf.support.wide.templates import Filler
+from perf.support.wide.world import Call, Case, World
+from tests.support.growth.cases import all_cases
+from tests.support.sweeps.requests import Request
+
+Files = Callable[[Filler], list[files.File]]
+
+
+def list_rest_cases() -> Iterator[Case]:
+    """Yield the growth sweep's requests, and those whose input grows too."""
+    for case in all_cases():
+        if case.request is not None and OPERATIONS[case.request.name].path:
+            yield Case(case.label, partial(_prepare, case.request, files.icon), case.job)
+    for label, request in INPUTS.items():
+        yield Case(label, partial(_prepare, request, files.icon))
+    for label, (request, create_files) in FILE_INPUTS.items():
+        yield Case(label, partial(_prepare, request, create_files))
+
+
+def list_console_cases() -> Iterator[Case]:
+    """Yield the growth sweep's requests that only an operator can send."""
+    for case in all_cases():
+        if case.request is not None and case.request.by == "operator":
+            yield Case(case.label, partial(_prepare_for_operator, case.request), case.job)
+
+
+async def _fill(request: Request, world: World) -> dict[str, Any]:
+    await world.tenant.prepare(request)
+    return await world.filler.fill(request.parts)
+
+
+async def _prepare(request: Request, create_files: Files, world: World) -> Call:
+    operation, parts = OPERATIONS[request.name], await _fill(request, world)
+    headers = {"Accept-Encoding": "gzip", "X-GitHub-Event": "push"}
+    if request.by != "anonymous":
+        headers["Authorization"] = await world.get_token(request.by)
+    query = [
+        (key, str(item))
+        for key, value in parts["query"].items()
+        for item in (value if isinstance(value, list) else [value])
+    ]
+    data: object = None
+    if request.file:
+        data = form = aiohttp.FormData({"payload_json": json.dumps(parts["body"])})
+        for index, file in enumerate(create_files(world.filler)):
+            form.add_field(request.file.format(index), file.content, filename=file.name)
+    elif operation.body is not None:
+        data = json.dumps(parts["body"]).encode()
+        headers["Content-Type"] = "application/json"
+    path = f"/api/v10{operation.path.format_map(parts['path'])}"
+    send = partial(world.browser.request, operation.method, path)
+    return partial(send, params=query, data=data, headers=headers)
+
+
+async def _prepare_for_operator(request: Request, world: World) -> Call:
+    parts = await _fill(request, world)
+    params = {name: int(value) for name, value in parts["path"].items()}
+    call = {"operation": request.name, "params": params, "body": parts["body"]}
+
+    async def send() -> None:
+        reply = send_admin_request(world.copy.data / "admin.sock", call)
+        if "error" in reply:
+            raise BenchmarkError(json.dumps(reply["error"]))
+
+    return send
