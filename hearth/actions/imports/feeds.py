@@ -3,8 +3,6 @@
 from collections import Counter
 from collections.abc import Sequence
 
-from msgspec.structs import replace
-
 from hearth.actions.imports.convert_structure import ChangeBuilder, ImportChange
 from hearth.actions.imports.converter import ImportConverter
 from hearth.actions.webhooks.feeds.manage import name_after
@@ -77,7 +75,7 @@ def prepare_feeds(converter: ImportConverter, feeds: Sequence[ForeignFeed]) -> C
             )
             change.save.append(webhook)
             # An export has only public URLs, including those that were found on a website.
-            row = replace(new_feed(runtime, webhook.id, guild.id, url), is_public=True)
+            row = new_feed(runtime, webhook.id, guild.id, url, is_public=True)
             change.beside.append(row)
             change.events.append(WebhooksUpdate(channel.id))
             change.ids.append(feed.id)

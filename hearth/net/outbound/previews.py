@@ -77,8 +77,7 @@ class HttpWebClient:
                 raise FetchError(strip_credentials(str(error)) or type(error).__name__) from error
             try:
                 if response.status not in (200, 203):
-                    retry_after = response.headers.get("Retry-After")
-                    raise FetchStatusError(response.status, response.url.host or "", retry_after)
+                    raise FetchStatusError(response.status, str(response.url), response.headers)
                 async with aclosing(_iter_chunks(response)) as chunks:
                     yield WebResponse(
                         url=str(response.url),

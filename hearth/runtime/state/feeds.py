@@ -3,12 +3,15 @@
 import asyncio
 from weakref import WeakValueDictionary
 
-from hearth.core.caches import BoundedDict
+from hearth.core.caches import BoundedDict, ByteCache
 from hearth.core.messages.previews.ports import WebFetcher
+from hearth.core.webhooks.feeds.pace import HostQueue
 
 MAX_CONCURRENT_CHECKS, MAX_CONCURRENT_PER_GUILD, MAX_CONCURRENT_PER_HOST = 8, 2, 2
 
 MAX_CACHED_HOSTS = 1000
+
+PREVIEW_CACHE_BYTES = 16 << 20
 
 
 class FeedState:
@@ -21,10 +24,17 @@ class FeedState:
         self.checks: dict[int, asyncio.Task[None]] = {}
         """The running and waiting checks, by feed."""
         self.slots = asyncio.Semaphore(MAX_CONCURRENT_CHECKS)
-        self.busy_hosts = BoundedDict[str, float](MAX_CACHED_HOSTS)
-        """The monotonic time until which each host has asked to be left alone."""
+        self.host_queues = BoundedDict[str, HostQueue](MAX_CACHED_HOSTS)
+        """In the coordinator, the hosts that have a pace or have asked for a pause."""
+        self.previewed = ByteCache(PREVIEW_CACHE_BYTES)
+        """The responses of recent previews, by guild and URL."""
+        self._row_locks = WeakValueDictionary[int, asyncio.Lock]()
         self._host_slots = WeakValueDictionary[str, asyncio.Semaphore]()
         self._guild_slots = WeakValueDictionary[int, asyncio.Semaphore]()
+
+    def row_lock(self, feed_id: int) -> asyncio.Lock:
+        """Return the lock that keeps a check from overwriting a manager's change to its feed."""
+        return self._row_locks.setdefault(feed_id, asyncio.Lock())
 
     def guild_slots(self, guild_id: int) -> asyncio.Semaphore:
         """Return the semaphore that limits the checks of one guild."""

@@ -52,6 +52,7 @@ COMPARED = (
     "thread_members",
     "integrations",
     "webhooks",
+    "feeds",
     "stored_settings",
     "kept_restrictions",
 )

@@ -370,6 +370,9 @@ def _narrow_automations(data: Comparison) -> None:
         if new is not None:
             data.narrow("role_menu", "role_menus", old, new)
     _narrow_commands(data)
+    for old, new in data.changed("feeds", "is_public"):
+        if new is not None and not new["is_public"]:
+            data.update("feeds", old, {"is_public": 0})
     # A webhook returns with its erased channel, and a feed has no URL to post to.
     posts = "channel_id IN (SELECT id FROM later_channels)"
     if data.list_columns("main.feeds"):

@@ -205,7 +205,7 @@ async def test_an_export_carries_feeds_but_no_secret_url(move: ImportEnv, tmp_pa
     await run_import(move)
     call, move.runtime.settings.data = move.app.call, tmp_path
     feed = {"name": "News", "url": "https://kiln.example/feed", "role_id": str(ROLE)}
-    await call("create_feed", move.owner, feed, channel_id=NEWS)
+    await call("create_feed", move.owner, feed | {"is_public": True}, channel_id=NEWS)
     paid = {"name": "Paid", "url": "https://kiln.example/feed?auth=hunter2"}
     await call("create_feed", move.owner, paid, channel_id=NEWS)
     path = (await run_admin(move.app, "export_guild", guild=str(OLD)))["path"]

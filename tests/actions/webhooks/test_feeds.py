@@ -6,7 +6,7 @@ from collections.abc import AsyncIterator
 from contextlib import suppress
 from itertools import count
 from math import inf
-from typing import Any, NoReturn
+from typing import NoReturn
 
 import pytest
 from msgspec.structs import replace
@@ -15,7 +15,6 @@ from hearth.actions.imports.feeds import export_feeds
 from hearth.actions.messages.previews.fetch import PreviewFetcher
 from hearth.actions.messages.previews.unfurl import LinkUnfurler
 from hearth.actions.webhooks.feeds import polling
-from hearth.actions.webhooks.feeds.polling import check_due_feeds
 from hearth.core import errors
 from hearth.core.permissions import P
 from hearth.core.ports.errors import StorageError
@@ -28,67 +27,13 @@ from hearth.runtime.state.feeds import MAX_CONCURRENT_PER_GUILD, MAX_CONCURRENT_
 from hearth.store.feeds import parse_feed
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
 from tests.support.actions.crashes import KillSwitch, restart
+from tests.support.actions.feeds import DAY, HOUR, MINUTE, FeedEnv, parse_here
 from tests.support.actions.forums import make_forum, patch
 from tests.support.actions.previews import look_up
 from tests.support.actions.sanctions import set_member
 from tests.support.actions.undo import create_role, set_mod_permissions
-from tests.support.feed_site import FeedSite, item, rss, serve_feeds
+from tests.support.feed_site import rss, serve_feeds
 from tests.support.samples.images import still
-
-MINUTE, HOUR, DAY = 60, 3600, 86_400
-
-
-class FeedEnv:
-    """A guild, a site, and the time that passes between checks."""
-
-    def __init__(self, app: AppHarness, site: FeedSite) -> None:
-        self.app, self.site = app, site
-        self.items: list[str] = []
-
-    async def add(self, who: int = ANN, channel: int = TEXT, **body: Any) -> int:
-        """Add a feed, and run its first check."""
-        body = {"url": self.site.url(), **body}
-        feed = await self.app.call("create_feed", who, body, channel_id=channel)
-        await self.wait(0)
-        return int(feed["id"])
-
-    def publish(self, name: str, **fields: str) -> None:
-        """Add an entry to the site's feed."""
-        self.app.clock.seconds += 1
-        self.items.insert(0, item(name, self.app.clock.wall(), **fields))
-        self.site.pages["/feed"] = rss(*self.items)
-
-    async def wait(self, seconds: float = 20 * MINUTE) -> list[int]:
-        """Let time pass, run the job, and return the statuses of its requests."""
-        self.app.clock.seconds += seconds
-        self.site.log.clear()
-        while await self.app.run_job(check_due_feeds):
-            pass
-        await self.app.leader.tasks.wait("feed")
-        self.app.take_events()
-        return [status for _, status in self.site.log]
-
-    async def messages(self, channel: int = TEXT) -> list[Any]:
-        """Return a channel's messages, oldest first."""
-        return (await self.app.call("list_messages", ANN, channel_id=channel))[::-1]
-
-    async def titles(self, channel: int = TEXT) -> list[str]:
-        """Return the titles of the entries in a channel."""
-        return [message["embeds"][0]["title"] for message in await self.messages(channel)]
-
-    async def posts(self, forum: int) -> list[Any]:
-        """Return a forum's posts."""
-        active = await self.app.call("get_active_guild_threads", ANN, guild_id=GUILD)
-        return [post for post in active["threads"] if post["parent_id"] == str(forum)]
-
-    async def listed(self) -> Any:
-        """Return the only feed."""
-        (feed,) = await self.app.call("list_guild_feeds", ANN, guild_id=GUILD)
-        return feed
-
-
-async def parse_here(data: bytes, *args: str) -> FeedDocument:
-    return parse_feed(data, *args)
 
 
 @pytest.fixture
@@ -116,7 +61,7 @@ async def test_a_site_is_previewed_added_and_posts_only_new_entries(
     env.publish("old")
     preview = await app.call("preview_feed", ANN, {"url": site.url("/blog")}, channel_id=TEXT)
     assert (preview["name"], preview["entry"]["title"]) == ("Kiln news", "old")
-    await env.add(url=site.url("/blog"), name="News", role_id=MODS)
+    await env.add(url=site.url("/blog"), is_public=True, name="News", role_id=MODS)
     assert await env.wait(14 * MINUTE) == []
     assert await env.wait(5 * MINUTE) == [304]
     assert await env.titles() == []
@@ -178,10 +123,11 @@ async def test_retry_after_holds_back_the_feed_and_its_host(env: FeedEnv) -> Non
     env.site.pages["/other"] = rss()
     await env.add(url=env.site.url("/other"))
     assert env.site.log == []
-    assert await env.wait(9 * HOUR) == [200]
+    assert await env.wait(9 * HOUR) == []
     assert (await env.app.call("check_feed", ANN, webhook_id=feed_id))["problem"] == "busy"
-    assert env.site.log == [("/other", 200)]
-    assert 429 in await env.wait(3 * HOUR + 1)
+    assert env.site.log == []
+    env.site.replies.clear()
+    assert sorted(await env.wait(HOUR + MINUTE) + await env.wait(5)) == [200, 304]
 
 
 async def test_a_moved_feed_is_followed(env: FeedEnv) -> None:

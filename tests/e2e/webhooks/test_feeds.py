@@ -60,19 +60,22 @@ async def test_an_owner_adds_a_feed_and_a_member_reads_it(
     section = page.get_by_role("region", name="Feeds")
     await section.get_by_role("button", name="Add feed").click()
     dialog = page.get_by_role("dialog", name="Add feed")
-    address = dialog.get_by_role("textbox", name="Website, YouTube channel or feed URL")
+    address = dialog.get_by_role("textbox", name="Address")
     await address.fill(site.url("/missing"))
     await page.keyboard.press("Enter")
     await expect(dialog.get_by_role("alert")).to_have_text("The site has nothing at this address.")
     await address.fill(site.url("/blog"))
     await dialog.get_by_role("button", name="Find feed").click()
     await expect(dialog.get_by_role("status")).to_contain_text("Our first firing")
+    await expect(dialog.get_by_role("button", name="Add feed")).to_be_disabled()
+    await dialog.get_by_text("Yes, it's for a paid or private feed").click()
+    await expect(dialog.get_by_role("status")).to_contain_text(site.url("/posts/first"))
     await dialog.get_by_role("combobox", name="Channel").select_option(label="#general")
     await dialog.get_by_role("combobox", name="Role to mention").select_option(label="readers")
     await inspect("adding a feed")
     await dialog.get_by_role("button", name="Add feed").click()
     row = section.get_by_role("listitem")
-    await expect(row).to_contain_text("#general · @readersLast checked")
+    await expect(row).to_contain_text("Secret address · #general · @readersLast checked")
 
     # The owner is on a phone now, as is the member.
     image = "<enclosure type='image/png' url='/bowl.png'/>"
@@ -93,13 +96,25 @@ async def test_an_owner_adds_a_feed_and_a_member_reads_it(
 
     site.replies["/feed"] = 403, {}
     await row.get_by_role("button", name="Check Kiln news now").click()
-    await expect(row.get_by_role("status")).to_have_text("The site denies access to the feed.")
+    await expect(row.get_by_role("status")).to_contain_text("The site denies access to the feed.")
     await inspect("a failing feed")
     await row.get_by_role("button", name="Edit Kiln news").click()
     dialog = page.get_by_role("dialog", name="Edit feed")
     await dialog.get_by_role("textbox", name="Name").fill("Pottery")
     await inspect("editing a feed")
+
+    # The new address has a rate limit, which the dialog waits out.
+    site.pages["/moved"] = rss(old)
+    site.replies["/moved"] = 429, {"Retry-After": "1"}
+    await dialog.get_by_role("button", name="Change address").click()
+    await dialog.get_by_role("textbox", name="Address").fill(site.url("/moved"))
+    await dialog.get_by_role("button", name="Find feed").click()
+    await expect(dialog.get_by_role("status")).to_contain_text("The site limits requests.")
+    site.replies.clear()
+    await dialog.get_by_text("No, anyone may see it").click()
     await dialog.get_by_role("button", name="Save").click()
+    await expect(row).not_to_contain_text("Secret address")
+    await expect(row.get_by_role("status")).to_be_empty()
     await row.get_by_role("button", name="Edit Pottery").click()
     await dialog.get_by_role("button", name="Delete").click()
     question = page.get_by_role("dialog", name="Delete the feed Pottery?")

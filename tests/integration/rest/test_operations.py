@@ -251,6 +251,8 @@ INTERNAL = {
     "judge_newcomers",
     "time_out_caught",
     "set_feed_avatar",
+    "take_feed_turn",
+    "pause_feed_host",
     "search_in_leader",
     "look_up_users_in_leader",
     "search_members_in_leader",

@@ -76,7 +76,9 @@ UNMEASURED = {
         link_identity, login_with_sso, prove_with_sso, register_with_sso, save_identity,
         start_my_sso, start_sso_login, sync_sso_member, update_identity
     """,
-    "It needs a website with a feed.": "post_feed_entry, set_feed_avatar",
+    "It needs a website with a feed.": """
+        pause_feed_host, post_feed_entry, set_feed_avatar, take_feed_turn
+    """,
     "It needs a GIF provider.": "create_gif_upload, search_gifs",
     "It needs the listeners or tasks of a running server.": """
         change_server_settings, check_voice, create_backup, create_backup_key, get_bot_gateway,

@@ -481,6 +481,14 @@ def test_a_newer_owner_is_let_in(restore: Restore, tmp_path: Path) -> None:
     assert select(tmp_path / "older", "SELECT * FROM bans") == []
 
 
+@pytest.mark.parametrize(("older", "newer"), [(1, 0), (0, 1), (1, 1)])
+def test_a_feed_is_public_only_if_it_was_and_still_is(
+    restore: Restore, tmp_path: Path, older: int, newer: int
+) -> None:
+    restore(f"UPDATE feeds SET is_public = {older}", f"UPDATE feeds SET is_public = {newer}")
+    assert select(tmp_path / "older", "SELECT is_public FROM feeds") == [(older & newer,)]
+
+
 def test_removals_stay_in_a_community_that_was_deleted_since(
     restore: Restore, tmp_path: Path
 ) -> None:

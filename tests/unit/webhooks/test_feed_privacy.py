@@ -5,7 +5,7 @@ from html import escape
 import pytest
 
 from hearth.core.webhooks.feeds.models import FeedDocument
-from hearth.core.webhooks.feeds.privacy import is_public_url
+from hearth.core.webhooks.feeds.privacy import decide_is_public, is_public_url
 from hearth.store.feeds import parse_feed
 from tests.support.feed_site import rss
 
@@ -14,25 +14,26 @@ CHANNEL = "UC" + "a1" * 11
 
 # Each case is a feed's URL, the link to its website, and the link of an entry.
 PUBLIC = [
-    "a.example/feed/ a.example a.example/2027/01/feed-the-kiln/",
-    "a.example/?feed=rss2 a.example a.example/?p=12",
-    "a.example/blog/index.xml a.example a.example/blog/glaze",
-    "a.example/feeds/posts/default?alt=rss a.example a.example/2027/glaze.html",
-    "feeds.feedburner.com/KilnNews a.example feeds.feedburner.com/~r/KilnNews/~3/a",
     "a.example/@ann.rss a.example/@ann a.example/@ann/1",
     "github.com/ann/kiln2/releases.atom github.com github.com/ann/kiln2/releases/tag/v1",
     "www.reddit.com/r/Pottery/.rss www.reddit.com www.reddit.com/r/Pottery/comments/1/a/",
+    "www.reddit.com/r/Pottery/top/.rss?t=week a.example www.reddit.com/r/Pottery/comments/1/a_week",
     "store.steampowered.com/feeds/news/app/4400/ a.example store.steampowered.com/news/app/4400/1",
     f"www.youtube.com/feeds/videos.xml?channel_id={CHANNEL} a.example www.youtube.com/watch?v=a",
 ]
 # These could have a secret, but their links don't repeat it.
 UNKNOWN = [
+    "a.example/feed/ a.example a.example/2027/01/feed-the-kiln/",
+    "a.example/?feed=rss2 a.example a.example/?p=12",
+    "a.example/blog/index.xml a.example/blog/ a.example/blog/glaze",
+    "a.example/news.html?rss a.example a.example/2027/glaze.html",
+    "a.example/projects/kiln/issues.atom?key=7f3a9c2e a.example a.example/issues/1",
+    "a.example/podcast/7f3a9c2e/feed a.example www.a.example/podcast/1",
     "a.example/writing/rss.xml a.example/writing a.example/writing/glaze",
-    "a.example/my-game-2/devlog.rss a.example/my-game-2 a.example/my-game-2/devlog/1",
+    "a.example/my-game-2/all.rss a.example/my-game-2 a.example/my-game-2/devlog/1",
     "a.example/category/glaze/feed/ a.example a.example/a-blue-glaze/",
     "a.example/feed.php?f=5 a.example a.example/viewtopic.php?f=5&t=1",
     "a.example/rss/kiln kiln.example kiln.example/1",
-    "www.reddit.com/r/Pottery/top/.rss?t=week a.example www.reddit.com/r/Pottery/comments/1/a_week",
 ]
 # SECRET stands for each kind of token. Their links work, unless they repeat it.
 PRIVATE = {
@@ -44,7 +45,7 @@ PRIVATE = {
     "reddit": "www.reddit.com/.rss?feed=SECRET&user=potter www.reddit.com www.reddit.com/r/a/1",
     "discourse": "a.example/c/staff/3.rss?api_key=SECRET&api_username=bot a.example a.example/t/1",
     "jellyfin": "a.example/Items/Latest?api_key=SECRET a.example a.example/web/#/details?id=1",
-    "redmine": "a.example/projects/kiln/issues.atom?key=SECRET a.example a.example/issues/1",
+    "redmine": "a.example/projects/kiln/issues.atom?key=SECRET a.example a.example/news/1",
     "directory": "a.example/SECRET/feed a.example a.example/posts/1",
     "bare query": "a.example/feed?SECRET a.example a.example/posts/1",
     "password": "ann:SECRET@a.example/feed a.example a.example/posts/1",
@@ -105,7 +106,40 @@ def test_a_token_is_hidden_anywhere_even_if_the_websites_link_has_it(secret: str
 def test_a_withheld_link_leads_to_the_website() -> None:
     url, site, moved = split("a.example/feed?key=sunshine a.example/ b.example/moonlight/feed")
     file = "<title>a</title><enclosure url='https://b.example/other-token.mp3' type='audio/mpeg'/>"
-    fields = link_to("/?key=sunshine"), link_to("next"), file, "<title>Sunshine</title>"
+    fields = (
+        link_to("https://c.example/?key=sunshine"),
+        link_to("next"),
+        file,
+        "<title>Sunshine</title>",
+    )
     entries = read(url, site, *fields, redirect=moved).entries
     assert [entry.url for entry in entries] == [site, site, site, ""]
     assert entries[-1].title == "Sunshine"
+
+
+@pytest.mark.parametrize(
+    ("case", "posted"),
+    [
+        ("a.example/feed?key=7f3a9c2e a.example/1?p=2&key=7f3a9c2e", "https://a.example/1?p=2"),
+        ("a.example/feed?sunshine a.example/1?sunshine", "https://a.example/1"),
+        ("a.example/feed?key=7f3a9c2e b.example/1?key=7f3a9c2e", ""),
+        ("a.example/feed?key=7f3a9c2e ann:other@a.example/1", ""),
+        ("a.example/sunshine/feed?format=rss2 a.example/sunshine/1", ""),
+        ("a.example/xKqPzRtW/feed?v=20270101a a.example/xKqPzRtW/1", ""),
+        ("a.example/sunshine/feed?key=7f3a9c2e b.example/sunshine/1", ""),
+    ],
+)
+def test_only_a_link_to_the_feeds_own_site_is_kept_without_its_secret(
+    case: str, posted: str
+) -> None:
+    url, link = split(case)
+    assert read(url, "", link_to(link)).entries[0].url == posted
+
+
+def test_only_an_answer_makes_a_url_with_room_for_a_secret_public() -> None:
+    def decide(address: str) -> list[bool]:
+        return [decide_is_public(f"https://{address}", answer) for answer in (None, True, False)]
+
+    assert decide("a.example/") == [True, True, False]
+    assert decide("a.example/feed") == [False, True, False]
+    assert decide("ann:sunshine@a.example/") == [False, False, False]

@@ -121,9 +121,9 @@ def test_a_page_names_its_first_feed() -> None:
     page = """<html><head><link rel=alternate type=application/json href=/api>
     <link rel=alternate type=application/atom+xml href=posts.xml>
     <link rel=alternate type=application/rss+xml href=comments.xml><body><feed>"""
-    assert read(page).feed_url == "https://kiln.example/blog/posts.xml"
+    assert read(page).feed_urls[0] == "https://kiln.example/blog/posts.xml"
     page = f'<html><body><link rel="canonical" href="https://www.youtube.com/channel/{CHANNEL}">'
-    assert read(page, "https://www.youtube.com/@a").feed_url == f"{VIDEOS}?channel_id={CHANNEL}"
+    assert read(page, "https://www.youtube.com/@a").feed_urls == [f"{VIDEOS}?channel_id={CHANNEL}"]
 
 
 @pytest.mark.parametrize(

@@ -6,6 +6,7 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from hearth.actions.threads.forum_tags import validate_tags
+from hearth.actions.webhooks.feeds.downloads import Preview
 from hearth.actions.webhooks.feeds.polling import start_check
 from hearth.actions.webhooks.feeds.posting import get_mentionable_role_id
 from hearth.actions.webhooks.feeds.reader import find_channels_with, new_feed, read_feed, unseal_url
@@ -28,10 +29,13 @@ from hearth.core.errors import (
 from hearth.core.guilds.channels import FORUM_TYPES
 from hearth.core.idempotency import Creation
 from hearth.core.operations import operation
+from hearth.core.patch import FieldChange
 from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
 from hearth.core.serialization import timestamp
 from hearth.core.webhooks.events import WebhooksUpdate
+from hearth.core.webhooks.feeds.candidates import is_wider_than_page
+from hearth.core.webhooks.feeds.health import find_problem
 from hearth.core.webhooks.feeds.messages import to_name
 from hearth.core.webhooks.feeds.models import (
     MAX_FEEDS_PER_GUILD,
@@ -44,6 +48,8 @@ from hearth.core.webhooks.feeds.models import (
     FeedPatch,
     FeedPreviewObject,
 )
+from hearth.core.webhooks.feeds.privacy import decide_is_public, has_login, is_public_url
+from hearth.core.webhooks.feeds.sites import is_stuck_playlist
 from hearth.core.webhooks.feeds.urls import host_of, normalize_url
 from hearth.core.webhooks.models import MAX_NAME_LENGTH, MAX_WEBHOOKS_PER_GUILD, Webhook
 from hearth.runtime.moderation.paused import is_webhook_paused
@@ -70,27 +76,43 @@ async def list_guild_feeds(scope: GuildScope) -> list[FeedObject]:
 async def preview_feed(scope: ChannelScope, body: FeedAddress) -> FeedPreviewObject:
     """Find the feed at a URL, and return its newest entry. This changes nothing."""
     scope.reject_thread()
+    runtime = scope.runtime
     url = normalize_url(body.url)
     if url is None:
         return FeedPreviewObject(problem="invalid_url")
     scope.rate_limit("feed requests", FETCH_RATE)
+    feed = new_feed(
+        runtime, 0, scope.guild.id, url, is_public=decide_is_public(url, body.is_public)
+    )
+    preview = Preview(user_id=scope.caller.user_id, is_repeated=body.is_public is not None)
     try:
         async with asyncio.timeout(RESPONSE_TIMEOUT_S):
-            feed, document = await read_feed(scope.runtime, new_feed(scope.runtime, 0, 0, url))
+            feed, document = await read_feed(runtime, feed, preview)
     except FeedError as error:
-        return FeedPreviewObject(problem=error.problem)
+        retry_after = error.retry_after_s if error.problem == "busy" else None
+        return FeedPreviewObject(problem=error.problem, retry_after=retry_after)
     except TimeoutError:
-        return FeedPreviewObject(problem="unreachable")
+        return FeedPreviewObject(problem="too_slow" if preview.is_parsing else "unreachable")
     assert document is not None
-    result = FeedPreviewObject(name=to_name(document.title, MAX_NAME_LENGTH) or name_after(url))
+    feed_url = unseal_url(runtime, feed) or url
+    if is_stuck_playlist(feed_url, document.listed_dates_ms):
+        return FeedPreviewObject(problem="playlist_full", suggested_url=document.author_url or None)
+    result = FeedPreviewObject(
+        name=to_name(document.title, MAX_NAME_LENGTH) or name_after(url),
+        may_be_secret=not is_public_url(url) and not has_login(url),
+        is_site_feed=is_wider_than_page(url, feed_url),
+    )
     managed_ids = {webhook.channel_id for webhook in list_managed_webhooks(scope)}
-    channel_ids = await find_channels_with(scope.runtime, scope.snapshot, feed)
+    channel_ids = await find_channels_with(runtime, scope.snapshot, feed)
     result.channel_ids = [str(id) for id in sorted(channel_ids & managed_ids)]
     if document.entries:
         entry = document.entries[0]
         published_at = timestamp(entry.published_ms) if entry.published_ms else None
         result.entry = FeedEntryObject(
-            title=entry.title, summary=entry.summary, published_at=published_at
+            title=entry.title,
+            summary=entry.summary,
+            published_at=published_at,
+            url=entry.url or None,
         )
     return result
 
@@ -111,16 +133,14 @@ async def _replay_creation(scope: ChannelScope, id: str, body: FeedCreate) -> Fe
     retry=Creation(Webhook, _replay_creation),
 )
 async def create_feed(scope: ChannelScope, body: FeedCreate) -> FeedObject:
-    """Add a feed. Its first check follows at once, and posts nothing."""
+    """Add a feed. Its first check starts from a recent preview, and posts nothing."""
     runtime, webhooks = scope.runtime, scope.snapshot.webhooks
     require_can_add_webhook(scope, scope.channel)
     if len(webhooks) >= MAX_WEBHOOKS_PER_GUILD:
         raise ApiError(MAX_GUILD_WEBHOOKS)
     if sum(webhook.is_feed for webhook in webhooks.values()) >= MAX_FEEDS_PER_GUILD:
         raise ApiError(MAX_FEEDS)
-    url = normalize_url(body.url)
-    if url is None:
-        raise invalid_form((("url",), "URL_TYPE_INVALID_URL", "Not a well formed URL."))
+    url = _require_url(body.url)
     webhook = Webhook(
         id=runtime.make_id(),
         guild_id=scope.guild.id,
@@ -134,7 +154,8 @@ async def create_feed(scope: ChannelScope, body: FeedCreate) -> FeedObject:
     _validate_role(scope, webhook)
     _validate_tag(scope, webhook)
     scope.rate_limit("feed requests", FETCH_RATE)
-    feed = new_feed(runtime, webhook.id, webhook.guild_id, url)
+    is_public = decide_is_public(url, body.is_public)
+    feed = new_feed(runtime, webhook.id, webhook.guild_id, url, is_public=is_public)
     await _reject_duplicate(scope, feed, webhook.channel_id)
     await scope.commit(
         save=[webhook],
@@ -150,13 +171,21 @@ async def create_feed(scope: ChannelScope, body: FeedCreate) -> FeedObject:
     "PATCH", "/webhooks/{webhook_id}/feed", needs=P.MANAGE_WEBHOOKS, lock="call", extension=True
 )
 async def update_feed(scope: WebhookScope, body: FeedPatch) -> FeedObject:
-    """Change a feed. The caller takes it over by setting its role, or if it is paused."""
+    """Change a feed. The caller takes it over by setting its role or URL, or if it is paused."""
+    async with scope.runtime.feeds.row_lock(scope.webhook.id):
+        return await _update_feed(scope, body)
+
+
+async def _update_feed(scope: WebhookScope, body: FeedPatch) -> FeedObject:
     before = after = scope.webhook
-    feed = await _require_feed(scope)
+    old_feed = await _require_feed(scope)
+    feed = _change_address(scope, old_feed, body)
+    has_new_url = feed.sealed_url != old_feed.sealed_url
     if body.name is not UNSET:
         after = replace(after, name=body.name)
     if body.channel_id is not UNSET and body.channel_id != before.channel_id:
         after = move_webhook(scope, after, body.channel_id)
+    if has_new_url or after.channel_id != before.channel_id:
         await _reject_duplicate(scope, feed, after.channel_id)
     if body.tag_id is not UNSET:
         after = replace(after, tag_id=body.tag_id)
@@ -165,16 +194,45 @@ async def update_feed(scope: WebhookScope, body: FeedPatch) -> FeedObject:
     if body.role_id is not UNSET:
         after = replace(after, role_id=body.role_id)
         _validate_role(scope, after)
-    if body.role_id or await is_webhook_paused(scope.runtime, scope.snapshot, before):
+    is_paused = await is_webhook_paused(scope.runtime, scope.snapshot, before)
+    # Whoever chooses what is posted answers for it, and mentions the role only if they may.
+    if body.role_id or has_new_url or is_paused:
         after = replace(after.taken_over_by(scope.caller.user_id), former_user_id=None)
-    if after != before:
+    if after != before or feed != old_feed:
+        audit = webhook_audit(before, after)
+        changes = [
+            *audit.changes,
+            FieldChange("feed_url_changed", None, has_new_url or None),
+            FieldChange("feed_is_public", old_feed.is_public, feed.is_public),
+        ]
         channel_ids = dict.fromkeys((before.channel_id, after.channel_id))
         await scope.commit(
             save=[after],
-            audit=[webhook_audit(before, after)],
+            store_only=[feed] if feed != old_feed else [],
+            audit=[replace(audit, changes=changes)],
             events=[WebhooksUpdate(id) for id in channel_ids],
         )
+        scope.runtime.feeds.wakeup.set()
     return await _serialize(scope, after, feed)
+
+
+def _change_address(scope: WebhookScope, feed: Feed, body: FeedPatch) -> Feed:
+    """Return a feed with the URL and the privacy that a manager asks for."""
+    runtime = scope.runtime
+    if body.url is UNSET:
+        if body.is_public and not feed.is_public:
+            raise invalid_form((("url",), "BASE_TYPE_REQUIRED", "This field is required"))
+        return replace(feed, is_public=False) if body.is_public is False else feed
+    url, old_url = _require_url(body.url), unseal_url(runtime, feed)
+    if old_url and url == old_url:
+        if body.is_public is None:
+            return feed
+        return replace(feed, is_public=decide_is_public(url, body.is_public))
+    scope.rate_limit("feed requests", FETCH_RATE)
+    is_public = decide_is_public(url, body.is_public)
+    # Like a new feed, it takes what is there for old. The delay of its check counts from now.
+    changed = new_feed(runtime, feed.id, feed.guild_id, url, is_public=is_public)
+    return replace(changed, checked_at_ms=runtime.wall_ms())
 
 
 @operation("POST", "/webhooks/{webhook_id}/feed/check", needs=P.MANAGE_WEBHOOKS, extension=True)
@@ -194,6 +252,13 @@ async def check_feed(scope: WebhookScope) -> FeedObject:
 def name_after(url: str) -> str:
     """Return the name for a feed that has none."""
     return to_name(host_of(url).removeprefix("www."), MAX_NAME_LENGTH) or "Feed"
+
+
+def _require_url(text: str) -> str:
+    url = normalize_url(text)
+    if url is None:
+        raise invalid_form((("url",), "URL_TYPE_INVALID_URL", "Not a well formed URL."))
+    return url
 
 
 async def _require_feed(scope: WebhookScope) -> Feed:
@@ -235,7 +300,12 @@ async def _serialize(scope: GuildScope, webhook: Webhook, feed: Feed | None) -> 
     """Serialize a feed. A repair can leave its webhook without the row."""
     runtime, snapshot = scope.runtime, scope.snapshot
     url = feed and unseal_url(runtime, feed)
-    problem = feed.problem if feed and url else "url_lost"
+    problem, waiting_until = "url_lost", None
+    if feed and url:
+        channel = snapshot.channels[webhook.channel_id]
+        problem = find_problem(feed, channel, webhook.tag_id, runtime.wall_ms())
+        if feed.problem == "busy" and feed.due_at_ms:
+            waiting_until = timestamp(feed.due_at_ms)
     has_role = webhook.role_id in snapshot.roles
     can_mention = get_mentionable_role_id(snapshot, webhook, runtime.wall_ms()) is not None
     return FeedObject(
@@ -251,4 +321,5 @@ async def _serialize(scope: GuildScope, webhook: Webhook, feed: Feed | None) -> 
         problem="disabled" if runtime.feeds.web is None else problem,
         paused=await is_webhook_paused(runtime, snapshot, webhook),
         mention_denied=has_role and not can_mention,
+        waiting_until=waiting_until,
     )

@@ -5,6 +5,7 @@ A check loads the guild only if there is something to post, so quiet feeds keep 
 
 import asyncio
 import logging
+import math
 import random
 
 from msgspec.structs import replace
@@ -22,6 +23,7 @@ from hearth.core.ports.errors import StorageError, failure_reason
 from hearth.core.retry import MAX_RETRY_AFTER_S, backoff_s
 from hearth.core.webhooks.feeds.models import Feed, FeedDocument, FeedError, FeedProblem
 from hearth.core.webhooks.feeds.selection import select_entries
+from hearth.core.webhooks.feeds.sites import is_stuck_playlist
 from hearth.core.webhooks.feeds.urls import host_of
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.moderation.paused import WEBHOOK_PAUSED_REASON
@@ -35,11 +37,17 @@ POLL_INTERVAL_S = 60.0
 
 CHECK_INTERVAL_S, MAX_BACKOFF_S = 900.0, 6 * 3600.0
 
+MAX_OUTAGE_BACKOFF_S = 2700.0
+"""YouTube's feeds fail for hours or days, and then return. This stays below an hour."""
+
 JITTER = 0.2
 """Each wait is up to this fraction longer, which spreads feeds that were added together."""
 
 INTERRUPTED_DELAY_MS = 120_000
 """The wait before a check is repeated that has stored no result."""
+
+TURN_DELAY_S = 0.5
+"""How long after a feed's turn the job wakes up, by when the feed's row is stored and due."""
 
 BATCH_SIZE = 25
 
@@ -82,9 +90,20 @@ async def _check_in_turn(runtime: Runtime, feed_id: int, guild_id: int, url: str
             feed = await runtime.metadata.get_feed(feed_id)
             if feed is not None and runtime.feeds.web is not None:
                 with on_behalf_of(community=guild_id):
-                    await runtime.write([await _check(runtime, feed)])
+                    after = await _check(runtime, feed)
+                await _store_result(runtime, feed, after)
         except (ApiError, StorageError) as error:
             logger.warning("feed delayed id=%d reason=%s", feed_id, failure_reason(error))
+
+
+async def _store_result(runtime: Runtime, before: Feed, after: Feed) -> None:
+    """Store a check's result, unless a manager has changed the URL or its privacy meanwhile."""
+    async with runtime.feeds.row_lock(before.id):
+        current = await runtime.metadata.get_feed(before.id)
+        if current is None:
+            return
+        if (current.sealed_url, current.is_public) == (before.sealed_url, before.is_public):
+            await runtime.write([after])
 
 
 async def _check(runtime: Runtime, feed: Feed) -> Feed:
@@ -94,13 +113,19 @@ async def _check(runtime: Runtime, feed: Feed) -> Feed:
         after, document = await read_feed(runtime, feed)
         if after.sealed_url != feed.sealed_url:
             await _reject_duplicate(runtime, after)
+        problem: FeedProblem | None = None
         if document is not None:
             after = await _deliver(runtime, after, document)
-        after = replace(after, succeeded_at_ms=runtime.wall_ms(), failures=0, problem=None)
+            if is_stuck_playlist(unseal_url(runtime, after) or "", document.listed_dates_ms):
+                problem = "playlist_full"
+        after = replace(after, succeeded_at_ms=runtime.wall_ms(), failures=0, problem=problem)
     except FeedError as error:
+        if error.problem == "busy":
+            return _wait_for_turn(runtime, feed, error.retry_after_s)
         logger.debug("feed check failed id=%d reason=%s", feed.id, error.problem)
         after = replace(feed, failures=feed.failures + 1, problem=error.problem)
-        wait_s = backoff_s(feed.failures, CHECK_INTERVAL_S, MAX_BACKOFF_S, error.retry_after_s)
+        max_s = MAX_OUTAGE_BACKOFF_S if error.problem == "youtube_unavailable" else MAX_BACKOFF_S
+        wait_s = backoff_s(feed.failures, CHECK_INTERVAL_S, max_s, error.retry_after_s)
     except ApiError as error:
         if error.error.status >= 500:
             raise
@@ -110,6 +135,14 @@ async def _check(runtime: Runtime, feed: Feed) -> Feed:
     due_at_ms = wall_ms + int(1000 * wait_s * random.uniform(1, 1 + JITTER))  # noqa: S311
     is_gone = after.problem == "gone"
     return replace(after, checked_at_ms=wall_ms, due_at_ms=None if is_gone else due_at_ms)
+
+
+def _wait_for_turn(runtime: Runtime, feed: Feed, wait_s: float) -> Feed:
+    """Return a feed that is due at its turn. The result of its last check still holds."""
+    # The job alone would come too late for the turn.
+    asyncio.get_running_loop().call_later(wait_s + TURN_DELAY_S, runtime.feeds.wakeup.set)
+    due_at_ms = runtime.wall_ms() + math.ceil(1000 * wait_s)
+    return replace(feed, due_at_ms=due_at_ms, problem=feed.problem or "busy")
 
 
 async def _reject_duplicate(runtime: Runtime, feed: Feed) -> None:

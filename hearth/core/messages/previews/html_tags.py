@@ -33,6 +33,8 @@ class PageTags(Struct):
     meta: dict[str, str] = {}
     links: dict[str, str] = {}
     """URLs by `rel`, and by `type`."""
+    typed_links: list[dict[str, str]] = []
+    """The attributes of all links that have a `type`, such as a page's feeds."""
 
 
 def find_tags(html: str) -> PageTags:
@@ -88,6 +90,8 @@ def _add_tag(
     elif tag == "link":
         for key in ("rel", "type"):
             tags.links.setdefault(attributes.get(key, "").lower(), url)
+        if "type" in attributes:
+            tags.typed_links.append(attributes)
     elif content and attributes.get("http-equiv", "").lower() == "refresh":
         if in_noscript:
             tags.noscript_refresh = content

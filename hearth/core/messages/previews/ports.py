@@ -22,11 +22,12 @@ class FetchCertificateError(FetchError):
 class FetchStatusError(FetchError):
     """The server responded with a status other than 200."""
 
-    def __init__(self, status: int, host: str, retry_after: str | None) -> None:
+    def __init__(self, status: int, url: str, headers: Mapping[str, str]) -> None:
         super().__init__(f"The server responded with status {status}.")
         self.status = status
-        self.host = host
-        self.retry_after = retry_after
+        self.url = url
+        """The URL after redirects."""
+        self.headers = headers
 
 
 class WebResponse(Struct, gc=False, kw_only=True):

@@ -14,10 +14,13 @@ MAX_FEED_BYTES = 2 << 20
 
 MAX_URL_LENGTH = 2048
 
+PastedUrl = Annotated[str, Meta(min_length=1, max_length=MAX_URL_LENGTH)]
+
 FeedProblem = Literal[
     "disabled", "invalid_url", "blocked", "unreachable", "certificate", "forbidden", "not_found",
     "gone", "busy", "server_error", "no_feed", "too_large", "too_complex", "url_lost",
-    "tag_required", "rejected", "malformed", "duplicate", "no_entries",
+    "tag_required", "rejected", "malformed", "duplicate", "no_entries", "too_slow", "delayed",
+    "playlist_full", "playlist_personal", "youtube_unavailable", "github_webhook",
 ]  # fmt: skip
 """Why a check has failed. Clients translate these, because details could reveal the URL."""
 
@@ -38,7 +41,7 @@ class Feed(Struct, frozen=True, gc=False, kw_only=True):
     guild_id: int
     sealed_url: bytes
     is_public: bool
-    """Whether the URL has no secret, or anybody can find it from an address that has none."""
+    """Whether a manager has said that the URL has no secret, or it has no room for one."""
     due_at_ms: int | None
     """None if the site has said that the feed is gone for good."""
     checked_at_ms: int | None = None
@@ -73,8 +76,8 @@ class FeedDocument(Struct, kw_only=True):
     icon_url: str = ""
     entries: list[FeedEntry] = []
     """Newest first, as far as the feed tells."""
-    feed_url: str = ""
-    """The feed that a web page links to."""
+    feed_urls: list[str] = []
+    """The feeds that a web page links to, best first."""
     listed_dates_ms: list[int] = []
     """The entries' dates in the feed's own order, which shows at which end a playlist grows."""
     author_url: str = ""
@@ -82,7 +85,7 @@ class FeedDocument(Struct, kw_only=True):
 
 
 class FeedObject(Struct, gc=False, kw_only=True):
-    """A feed. `id` is also that of its webhook. `url` is null if it may contain a secret."""
+    """A feed. `id` is also that of its webhook. `url` is null unless it is public."""
 
     id: str
     channel_id: str
@@ -98,6 +101,8 @@ class FeedObject(Struct, gc=False, kw_only=True):
     """True while the member who answers for the feed is sanctioned."""
     mention_denied: bool
     """True if that member can no longer mention the role."""
+    waiting_until: str | None = None
+    """When the next check gets its turn, if it waits for the site's rate limit."""
 
 
 class FeedEntryObject(Struct, gc=False, kw_only=True):
@@ -106,6 +111,8 @@ class FeedEntryObject(Struct, gc=False, kw_only=True):
     title: str
     summary: str
     published_at: str | None
+    url: str | None = None
+    """Where its post would link to."""
 
 
 class FeedPreviewObject(Struct, gc=False, kw_only=True):
@@ -116,12 +123,22 @@ class FeedPreviewObject(Struct, gc=False, kw_only=True):
     entry: FeedEntryObject | None = None
     channel_ids: list[str] = []
     """The channels that already have this feed, among those where the caller manages webhooks."""
+    may_be_secret: bool = False
+    """Whether to ask for `is_public`."""
+    is_site_feed: bool = False
+    """Whether the page has no feed of its own, so that this is the feed of its site."""
+    retry_after: float | None = None
+    """With the problem "busy", the seconds after which a turn is kept for this preview."""
+    suggested_url: str | None = None
+    """With the problem "playlist_full", the playlist's channel."""
 
 
 class FeedAddress(Struct, kw_only=True):
-    """Body of preview_feed. `url` is that of a feed, a website or a YouTube channel."""
+    """Body of preview_feed. `url` is that of a feed, a web page or an account."""
 
-    url: Annotated[str, Meta(min_length=1, max_length=MAX_URL_LENGTH)]
+    url: PastedUrl
+    is_public: bool | None = None
+    """Whether the URL has no secret. Without an answer, any URL that could have one is private."""
 
 
 class FeedCreate(FeedAddress, kw_only=True):
@@ -139,3 +156,6 @@ class FeedPatch(Struct, kw_only=True):
     channel_id: Snowflake | UnsetType = UNSET
     role_id: Snowflake | UnsetType | None = UNSET
     tag_id: Snowflake | UnsetType | None = UNSET
+    url: PastedUrl | UnsetType = UNSET
+    is_public: bool | None = None
+    """Making a private feed public needs `url`, so that only those who know it can reveal it."""

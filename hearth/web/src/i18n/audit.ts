@@ -276,6 +276,8 @@ export const audit = texts("audit", {
     followers: "Followers",
     feed_role_id: "Role to mention",
     feed_tag_id: "Tag",
+    feed_url_changed: "New address",
+    feed_is_public: "Public address",
     feed_user_id: "Added by",
     verification_level: "Verification level",
     max_uses: "Max uses",

@@ -1,6 +1,6 @@
 // Previews, adds, lists, changes and checks feeds. Deleting its webhook deletes a feed.
 import { request } from "../../api/client.ts";
-import type { FeedCreate, FeedObject, FeedPatch, FeedPreviewObject } from "../../core/api/schema.ts";
+import type { FeedAddress, FeedCreate, FeedObject, FeedPatch, FeedPreviewObject } from "../../core/api/schema.ts";
 import type { Id } from "../../core/api/types.ts";
 import { noteWebhookChange } from "../../store/webhooks/webhooks.ts";
 
@@ -9,8 +9,8 @@ const SLOW = { isRepeatable: true, timeoutMs: 20_000 };
 
 export const listFeeds = (guildId: Id): Promise<FeedObject[]> => request<FeedObject[]>("GET", `/guilds/${guildId}/feeds`);
 
-export function previewFeed(channelId: Id, url: string): Promise<FeedPreviewObject> {
-  return request<FeedPreviewObject>("POST", `/channels/${channelId}/feeds/preview`, { ...SLOW, body: { url } });
+export function previewFeed(channelId: Id, body: FeedAddress): Promise<FeedPreviewObject> {
+  return request<FeedPreviewObject>("POST", `/channels/${channelId}/feeds/preview`, { ...SLOW, body });
 }
 
 export async function createFeed(channelId: Id, body: FeedCreate): Promise<void> {

@@ -324,17 +324,17 @@ export type ExceptionObject = { event_id: string; event_exception_id: string; sc
 
 export type ExceptionPatch = { scheduled_start_time?: string | null; scheduled_end_time?: string | null; is_canceled?: boolean | null };
 
-export type FeedAddress = { url: string };
+export type FeedAddress = { url: string; is_public?: boolean | null };
 
-export type FeedCreate = { url: string; name?: string | null; role_id?: string | number | null; tag_id?: string | number | null };
+export type FeedCreate = { url: string; is_public?: boolean | null; name?: string | null; role_id?: string | number | null; tag_id?: string | number | null };
 
-export type FeedEntryObject = { title: string; summary: string; published_at: string | null };
+export type FeedEntryObject = { title: string; summary: string; published_at: string | null; url: string | null };
 
-export type FeedObject = { id: string; channel_id: string; name: string; avatar: string | null; role_id: string | null; tag_id: string | null; host: string; url: string | null; checked_at: string | null; problem: string | null; paused: boolean; mention_denied: boolean };
+export type FeedObject = { id: string; channel_id: string; name: string; avatar: string | null; role_id: string | null; tag_id: string | null; host: string; url: string | null; checked_at: string | null; problem: string | null; paused: boolean; mention_denied: boolean; waiting_until: string | null };
 
-export type FeedPatch = { name?: string; channel_id?: string | number; role_id?: string | number | null; tag_id?: string | number | null };
+export type FeedPatch = { name?: string; channel_id?: string | number; role_id?: string | number | null; tag_id?: string | number | null; url?: string; is_public?: boolean | null };
 
-export type FeedPreviewObject = { problem: "disabled" | "invalid_url" | "blocked" | "unreachable" | "certificate" | "forbidden" | "not_found" | "gone" | "busy" | "server_error" | "no_feed" | "too_large" | "too_complex" | "url_lost" | "tag_required" | "rejected" | "malformed" | "duplicate" | "no_entries" | null; name: string | null; entry: FeedEntryObject | null; channel_ids: Array<string> };
+export type FeedPreviewObject = { problem: "disabled" | "invalid_url" | "blocked" | "unreachable" | "certificate" | "forbidden" | "not_found" | "gone" | "busy" | "server_error" | "no_feed" | "too_large" | "too_complex" | "url_lost" | "tag_required" | "rejected" | "malformed" | "duplicate" | "no_entries" | "too_slow" | "delayed" | "playlist_full" | "playlist_personal" | "youtube_unavailable" | "github_webhook" | null; name: string | null; entry: FeedEntryObject | null; channel_ids: Array<string>; may_be_secret: boolean; is_site_feed: boolean; retry_after: number | null; suggested_url: string | null };
 
 export type FieldAnswerForm = { response?: boolean | number | string | null };
 

@@ -1,12 +1,11 @@
-// Adds a feed after a preview of its newest entry, or changes where and how it posts.
+// Adds a feed after a preview of its newest entry, or changes its address, and where and how it posts.
 import { createSignal, type JSX, Show } from "solid-js";
-import { changeFeed, checkFeed, createFeed, previewFeed } from "../../../actions/webhooks/feeds.ts";
+import { changeFeed, checkFeed, createFeed } from "../../../actions/webhooks/feeds.ts";
 import { deleteWebhook } from "../../../actions/webhooks/webhooks.ts";
 import { addFieldWords } from "../../../core/api/refusals.ts";
-import type { FeedObject, FeedPreviewObject } from "../../../core/api/schema.ts";
+import type { FeedObject } from "../../../core/api/schema.ts";
 import type { Id } from "../../../core/api/types.ts";
 import { isForum } from "../../../core/threads/threads.ts";
-import { stamp } from "../../../core/time/time.ts";
 import { feeds as text } from "../../../i18n/feeds.ts";
 import { confirm } from "../../../parts/shell/dialogs.ts";
 import { requiresTag } from "../../../parts/threads/forum/Tags.tsx";
@@ -14,37 +13,37 @@ import { placeOf } from "../../../parts/webhooks/pieces.tsx";
 import { managedChannels } from "../../../parts/webhooks/WebhookForm.tsx";
 import { channels, isRestricted, may } from "../../../store/guilds/channels.ts";
 import { rolesOf } from "../../../store/guilds/guilds.ts";
-import { today } from "../../../store/time/clock.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { Dialog } from "../../../ui/Dialog.tsx";
 import { SelectField, TextField } from "../../../ui/Field.tsx";
 import { sending } from "../../../ui/sending.ts";
 import { attempt } from "../../../ui/toast.tsx";
 import styles from "./Feeds.module.css";
+import { type Answer, createSource, FeedSource, SecretQuestion } from "./FeedSource.tsx";
 
 addFieldWords({ FEED_DUPLICATE: text.problems.duplicate });
 
 type Option = [value: string, text: string];
 
-/** Return the sentence for a problem, also for one that only a later server knows. */
-export const describeProblem = (problem: string): string =>
-  (text.problems as Record<string, string>)[problem] ?? text.problems.server_error;
-
 /** Without `feed`, the dialog adds one. */
 export function FeedDialog(props: { guildId: Id; feed?: FeedObject; onClose: () => void }): JSX.Element {
   const { guildId, feed, onClose } = props;
   const words = text.form;
-  const [url, setUrl] = createSignal("");
-  const [preview, setPreview] = createSignal<FeedPreviewObject>();
-  const [name, setName] = createSignal(feed?.name ?? "");
+  const [hasSource, setHasSource] = createSignal(!feed);
+  const [laterAnswer, setLaterAnswer] = createSignal<Answer>("public");
+  const [typedName, setName] = createSignal(feed?.name);
   const places = managedChannels(guildId).flatMap((id) => channels[id] ?? []);
   const suggested = places.find((one) => !isRestricted(one)) ?? places[0];
   const [channelId, setChannelId] = createSignal(feed?.channel_id ?? suggested?.id ?? "");
   const [chosenRole, setChosenRole] = createSignal(feed?.role_id ?? "");
   const [chosenTag, setChosenTag] = createSignal(feed?.tag_id ?? "");
   const channel = () => channels[channelId()];
-  const isFound = () => Boolean(feed ?? preview()?.name);
-  const isDuplicate = () => preview()?.channel_ids.includes(channelId()) ?? false;
+  const source = createSource(channelId, feed?.url ?? "");
+  // The site's title follows the answer, because it can repeat a secret.
+  const name = () => typedName() ?? source.preview()?.name ?? "";
+  const isFound = () => !hasSource() || Boolean(source.preview()?.name);
+  // An edited feed may have found itself, so the server decides.
+  const isDuplicate = () => !feed && (source.preview()?.channel_ids.includes(channelId()) ?? false);
 
   const roleOptions = (): Option[] => {
     const mayMentionAll = may(channel(), "MENTION_EVERYONE");
@@ -65,18 +64,14 @@ export function FeedDialog(props: { guildId: Id; feed?: FeedObject; onClose: () 
   const roleId = () => selectedOption(roleOptions(), chosenRole());
   const tagId = () => selectedOption(tagOptions(), chosenTag());
 
-  const find = async () => {
-    const typed = url();
-    const result = await previewFeed(channelId(), typed);
-    if (typed !== url()) return;
-    setPreview(result);
-    setName(result.name ?? "");
-  };
+  const address = () => ({ url: source.url(), is_public: source.isPublic() });
   const add = () =>
-    createFeed(channelId(), { url: url(), name: name().trim(), role_id: roleId() || null, tag_id: tagId() || null });
+    createFeed(channelId(), { ...address(), name: name().trim(), role_id: roleId() || null, tag_id: tagId() || null });
   const save = async (before: FeedObject) => {
     // Send only what was changed here: somebody else may have changed the rest. Setting the role takes the feed over.
     await changeFeed(before.id, {
+      ...(hasSource() && address()),
+      ...(!hasSource() && laterAnswer() === "secret" && { is_public: false }),
       ...(name() !== before.name && { name: name().trim() }),
       ...(channelId() !== before.channel_id && { channel_id: channelId() }),
       ...((roleId() !== (before.role_id ?? "") || (before.mention_denied && may(channel(), "MENTION_EVERYONE"))) && {
@@ -84,10 +79,10 @@ export function FeedDialog(props: { guildId: Id; feed?: FeedObject; onClose: () 
       }),
       ...(tagId() !== (before.tag_id ?? "") && { tag_id: tagId() || null }),
     });
-    if (before.problem) void attempt(() => checkFeed(before.id));
+    if (before.problem && !hasSource()) void attempt(() => checkFeed(before.id));
   };
   const form = sending(async () => {
-    if (!isFound()) return find();
+    if (!isFound()) return source.find();
     await (feed ? save(feed) : add());
     onClose();
   });
@@ -98,13 +93,15 @@ export function FeedDialog(props: { guildId: Id; feed?: FeedObject; onClose: () 
       run: () => deleteWebhook(doomed.id).then(onClose),
     });
   const submitLabel = () => {
-    if (feed) return words.save;
-    return isFound() ? text.add : words.find;
+    if (!isFound()) return words.find;
+    return feed ? words.save : text.add;
   };
-  const problem = () => {
-    const found = isDuplicate() ? "duplicate" : preview()?.problem;
-    return found ? describeProblem(found) : form.error();
+  const isComplete = () => {
+    if (!isFound()) return Boolean(source.url().trim());
+    const isUnanswered = source.preview()?.may_be_secret && !source.answer();
+    return Boolean(name().trim()) && !isDuplicate() && !isUnanswered;
   };
+  const problem = () => (isDuplicate() ? text.problems.duplicate : form.error());
   return (
     <Dialog
       title={feed ? words.editTitle : text.add}
@@ -122,36 +119,20 @@ export function FeedDialog(props: { guildId: Id; feed?: FeedObject; onClose: () 
               <span class="grow" />
             </>
           )}
-          <Button
-            type="submit"
-            kind="primary"
-            busy={form.busy()}
-            disabled={!channelId() || isDuplicate() || !(isFound() ? name() : url()).trim()}
-          >
+          <Button type="submit" kind="primary" busy={form.busy()} disabled={!channelId() || !isComplete()}>
             {submitLabel()}
           </Button>
         </>
       }
     >
-      <Show when={!feed}>
-        <TextField
-          label={words.url}
-          inputmode="url"
-          maxlength="2048"
-          autocomplete="off"
-          autocapitalize="off"
-          spellcheck={false}
-          value={url()}
-          onInput={(event) => {
-            setUrl(event.currentTarget.value);
-            setPreview();
-          }}
-        />
-        <div role="status" class={styles.result}>
-          <Show when={isFound()}>
-            <Preview entry={preview()?.entry} />
-          </Show>
-        </div>
+      <Show when={hasSource()}>
+        <FeedSource source={source} onFind={() => void form.send()} />
+      </Show>
+      <Show when={!hasSource()}>
+        <Show when={feed?.url} fallback={<p class="soft small">{words.keptSecret}</p>}>
+          <SecretQuestion answer={laterAnswer()} onChange={setLaterAnswer} />
+        </Show>
+        <Button onClick={() => setHasSource(true)}>{words.changeAddress}</Button>
       </Show>
       <Show when={isFound()}>
         <TextField
@@ -197,29 +178,4 @@ export function FeedDialog(props: { guildId: Id; feed?: FeedObject; onClose: () 
 /** Return the chosen value if it is an option, and otherwise the first one. */
 function selectedOption(options: Option[], chosen: string): string {
   return options.some(([value]) => value === chosen) ? chosen : (options[0]?.[0] ?? "");
-}
-
-function Preview(props: { entry?: FeedPreviewObject["entry"] }): JSX.Element {
-  const words = text.form;
-  return (
-    <>
-      <div class={styles.preview}>
-        <Show when={props.entry} fallback={words.empty}>
-          {(entry) => (
-            <>
-              <span class="soft small">
-                {words.newest}
-                <Show when={entry().published_at}>{(time) => ` · ${stamp(Date.parse(time()), today())}`}</Show>
-              </span>
-              <b dir="auto">{entry().title}</b>
-              <span class={`small ${styles.excerpt}`} dir="auto">
-                {entry().summary}
-              </span>
-            </>
-          )}
-        </Show>
-      </div>
-      <p class="soft small">{words.onlyNew}</p>
-    </>
-  );
 }

@@ -4,19 +4,20 @@ import { changeFeed, checkFeed, listFeeds } from "../../../actions/webhooks/feed
 import { avatarUrl } from "../../../core/api/cdn.ts";
 import type { FeedObject } from "../../../core/api/schema.ts";
 import type { Id } from "../../../core/api/types.ts";
-import { ago } from "../../../core/time/time.ts";
+import { ago, stampWithin } from "../../../core/time/time.ts";
 import { feeds as text } from "../../../i18n/feeds.ts";
 import { placeOf } from "../../../parts/webhooks/pieces.tsx";
 import { mayIn } from "../../../store/guilds/channels.ts";
 import { roles } from "../../../store/guilds/guilds.ts";
-import { now } from "../../../store/time/clock.ts";
+import { now, today } from "../../../store/time/clock.ts";
 import { webhookChanges } from "../../../store/webhooks/webhooks.ts";
 import { Avatar } from "../../../ui/Avatar.tsx";
 import { Button, IconButton } from "../../../ui/Button.tsx";
 import { createResource } from "../../../ui/loading/resource.ts";
 import { Rows, steady } from "../../../ui/Rows.tsx";
 import { attempt } from "../../../ui/toast.tsx";
-import { describeProblem, FeedDialog } from "./FeedDialog.tsx";
+import { FeedDialog } from "./FeedDialog.tsx";
+import { describeWithRemedy } from "./feedProblems.ts";
 import styles from "./Feeds.module.css";
 import { Section } from "./Section.tsx";
 
@@ -41,7 +42,7 @@ function FeedSection(props: { guildId: Id }): JSX.Element {
   const [dialog, setDialog] = createSignal<{ feed?: FeedObject }>();
   createEffect(() => {
     if (found.loading || !all.length) return;
-    const isWaiting = all.some((feed) => !feed.checked_at && !feed.problem);
+    const isWaiting = all.some((feed) => !feed.checked_at && !feed.problem && !feed.waiting_until);
     const timer = setTimeout(() => void refetch(), isWaiting ? FIRST_CHECK_POLL_MS : POLL_MS);
     onCleanup(() => clearTimeout(timer));
   });
@@ -73,7 +74,8 @@ function FeedRow(props: { guildId: Id; feed: FeedObject; onEdit: () => void }): 
   };
   const route = () => {
     const role = roles[props.guildId]?.[props.feed.role_id ?? ""];
-    return [props.feed.host, placeOf(props.feed.channel_id), role && `@${role.name}`].filter(Boolean).join(" · ");
+    const secret = props.feed.host && !props.feed.url && text.secret;
+    return [props.feed.host, secret, placeOf(props.feed.channel_id), role && `@${role.name}`].filter(Boolean).join(" · ");
   };
   const lastCheck = () => {
     if (!props.feed.checked_at) return text.unchecked;
@@ -82,7 +84,7 @@ function FeedRow(props: { guildId: Id; feed: FeedObject; onEdit: () => void }): 
   };
   const problem = () => {
     if (props.feed.paused) return text.paused;
-    if (props.feed.problem) return describeProblem(props.feed.problem);
+    if (props.feed.problem) return describeWithRemedy(props.feed.problem);
     return props.feed.mention_denied ? text.mentionDenied : "";
   };
   return (
@@ -93,6 +95,9 @@ function FeedRow(props: { guildId: Id; feed: FeedObject; onEdit: () => void }): 
           <b dir="auto">{props.feed.name}</b>
           <span class="soft small">{route()}</span>
           <span class="soft small">{isChecking() ? text.checking : lastCheck()}</span>
+          <Show when={props.feed.waiting_until}>
+            {(time) => <span class="soft small">{text.waiting({ time: stampWithin(Date.parse(time()), today()) })}</span>}
+          </Show>
           <span class="bad small" role="status">
             {problem()}
           </span>
