@@ -65,7 +65,8 @@ async def store_image(
     runtime: Runtime, field: str, data_uri: str, max_bytes: int = MAX_ASSET_BYTES, *, sender_id: int
 ) -> tuple[Blob, MediaInfo]:
     """Store the image of a data URI without its metadata; reject other data, naming `field`."""
-    if (stored := _stored_early.get({}).get(field)) is not None:
+    stored = _stored_early.get({}).get(field)
+    if stored is not None and data_uri_size(data_uri) <= max_bytes:
         if isinstance(stored, ApiError):
             raise stored
         return stored
