@@ -1,5 +1,6 @@
 """A zstd stream whose secrets bypass the compressor in raw blocks, as in `deflate.py`."""
 
+from collections.abc import Iterable, Iterator
 from typing import Final
 
 from hearth.net.compression.policy import Spans
@@ -30,7 +31,7 @@ _PARAMETERS: Final = {
 class ZstdStream:
     """The endless zstd stream of one connection, flushed after every message."""
 
-    __slots__ = ("_compressor", "_flush_mode", "_is_synced")
+    __slots__ = ("_compressor", "_flush_mode", "_is_ahead", "_is_synced", "_prepared")
 
     def __init__(self) -> None:
         import zstandard
@@ -40,9 +41,37 @@ class ZstdStream:
         self._flush_mode = zstandard.COMPRESSOBJ_FLUSH_BLOCK
         self._is_synced = True
         """Whether the client has the compressor's tables. If not, all further blocks are raw."""
+        self._is_ahead = False
+        """Whether the compressor has begun a message that the client hasn't got yet."""
+        self._prepared: tuple[bytes, list[bytes]] | None = None
+        """That message and its blocks, once they are complete."""
+
+    def prepare(self, data: bytes, pieces: Iterable[tuple[bytes, Spans]]) -> Iterator[None]:
+        """Compress the `pieces` of `data` in steps, for a later call of `compress`.
+
+        Other messages can overtake it. They are sent raw, which leaves the client's tables as they
+        are, and the blocks of `data` refer to nothing before it.
+        """
+        self._is_synced &= not self._is_ahead  # The client never gets an abandoned message.
+        self._is_ahead, self._prepared = True, None
+        self._skip(_WINDOW_BYTES)
+        blocks: list[bytes] = []
+        for piece, secrets in pieces:
+            blocks.append(self._compress(piece, secrets))
+            yield
+        self._prepared = data, blocks
 
     def compress(self, data: bytes, secrets: Spans = ()) -> bytes:
         """Return the blocks of the next message, which must not begin with a secret."""
+        if not self._is_ahead:
+            return self._compress(data, secrets)
+        if self._prepared is None or self._prepared[0] is not data:
+            return _raw_blocks(data)
+        blocks = self._prepared[1]
+        self._is_ahead, self._prepared = False, None
+        return b"".join(blocks)
+
+    def _compress(self, data: bytes, secrets: Spans) -> bytes:
         pieces: list[bytes] = []
         done = 0
         for start, end in secrets:

@@ -66,7 +66,7 @@ class LazyPayload:
         """Do the next step of encoding, and return whether none is left."""
         if self._take_step():
             return False
-        if coding not in (PLAIN, PACKED) and not self._is_compressing:
+        if coding is not PACKED and not self._is_compressing:
             self._steps, self._is_compressing = self.payload.prepare_in_steps(coding), True
         return not self._take_step()
 

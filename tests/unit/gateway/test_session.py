@@ -303,12 +303,28 @@ def test_a_large_event_is_compressed_in_steps_without_its_secrets(
     while session.flush():
         steps += 1
         assert session.trim(), "an event counts toward the backlog only once it is complete"
-    assert steps == len(d)
-    bodies, _ = split(b"".join(written))
-    *_, ready = map(decompressor.decompress, bodies)
+        written.append(encode_control(11, b"null", session.coding))
+    assert steps == len(d) + 1
+    session.push(Payload.from_json("READY", msgspec.json.encode(d[0])))
+    session.flush()
+    *bodies, last = split(b"".join(written))[0]
+    _, _, *acks, ready = map(decompressor.decompress, bodies)
+    assert [msgspec.json.decode(ack)["op"] for ack in acks] == [11] * steps
+    assert msgspec.json.decode(decompressor.decompress(last))["d"] == d[0]
+    assert b"n" * 300 not in last
     assert msgspec.json.decode(ready) == {"s": 2, "op": 0, "t": "READY", "d": d}
     assert b"n" * 300 not in bodies[-1]
     assert bodies[-1].count(msgspec.json.encode(secret)) == len(d)
+
+
+def test_a_zstd_stream_stays_readable_after_an_abandoned_event() -> None:
+    stream, decompressor = ZstdStream(), zstandard.ZstdDecompressor().decompressobj()
+    text = b"".join(b'{"id":%d},' % (number * number) for number in range(2000))
+    assert decompressor.decompress(stream.compress(b"hello")) == b"hello"
+    next(stream.prepare(text, [(text, ())]))
+    assert decompressor.decompress(stream.compress(text)) == text
+    list(stream.prepare(text, [(text, ())]))
+    assert decompressor.decompress(stream.compress(text)) == text
 
 
 def test_acknowledged_events_are_removed() -> None:

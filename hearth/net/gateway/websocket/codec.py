@@ -161,25 +161,34 @@ class Payload(Struct, gc=False, eq=False):
         return self._set_deflated(_deflate(text, _event_secrets(text)))
 
     def prepare_in_steps(self, coding: "Compression") -> Iterator[None]:
-        """Create `deflated` or `secrets`, if that is too much for one event loop iteration."""
+        """Compress the event, if that is too much for one event loop iteration."""
         text = self.tail
-        if len(text) <= COMPRESSION_BATCH_BYTES or _event_name(text) not in COMPRESSED_EVENTS:
+        if len(text) <= COMPRESSION_BATCH_BYTES:
+            return
+        yield  # Joining the text has taken this step.
+        if coding is PLAIN or _event_name(text) not in COMPRESSED_EVENTS:
+            return
+        if isinstance(coding, ZstdStream):
+            yield from coding.prepare(text, self._scan_pieces(text))
             return
         blocks: list[bytes] = []
+        for piece, secrets in self._scan_pieces(text):
+            blocks.append(_deflate(piece, secrets))
+            yield
+        self._set_deflated(b"".join(blocks))
+
+    def _scan_pieces(self, text: bytes) -> Iterator[tuple[bytes, Spans]]:
+        """Yield the pieces of a large tail, each with its secrets. Then set `secrets`."""
         secrets: list[tuple[int, int]] = []
         offset = 0
         while offset < len(text):
-            yield
             boundary = _NEXT_OBJECT.search(text, offset + COMPRESSION_BATCH_BYTES)
             piece = text[offset : boundary.start() + 1 if boundary else None]
             spans = find_secrets(piece)
             secrets += [(offset + start, offset + end) for start, end in spans]
-            if not isinstance(coding, ZstdStream):  # Its stream also carries other messages.
-                blocks.append(_deflate(piece, spans))
+            yield piece, spans
             offset += len(piece)
         self.secrets = secrets
-        if blocks:
-            self._set_deflated(b"".join(blocks))
 
     def _set_deflated(self, tail: bytes) -> tuple[bytes, bytes]:
         head = frame_header(BINARY, len(_STORED_S) + _S_BYTES + len(tail)) + _STORED_S
