@@ -108,3 +108,11 @@ def forget_clock_corrections() -> None:
     from hearth.core.ids import set_corrections  # Only after `lowering.install`.
 
     set_corrections(())
+
+
+@pytest.fixture(autouse=True)
+def ignore_loop_shares(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Keep the machine's speed from changing the order of concurrent calls in this process."""
+    from hearth.util import fair_queue  # Only after `lowering.install`.
+
+    monkeypatch.setattr(fair_queue, "MAX_LOOP_SHARE_S", float("inf"))

@@ -56,7 +56,7 @@ from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import LOCATION_PARAM, GuildScope, Params, Scope
 from hearth.runtime.state.activity import WRITE_METHODS
 from hearth.runtime.voice import load_voice_bots, reconcile_voice_states
-from hearth.util.fair_queue import on_behalf_of
+from hearth.util.fair_queue import on_behalf_of, share_loop
 
 T = TypeVar("T")
 
@@ -151,6 +151,8 @@ async def dispatch_operation(
     content = RequestContent(body=body, query=query, reason=reason, uploads=uploads)
     call = _Call(runtime, operation, caller, params, aggregate_id, content)
     with on_behalf_of(caller.user_id or params.get("address", 0), aggregate_id):
+        if read is not None:
+            await share_loop()
         return await _route(call, read)
 
 

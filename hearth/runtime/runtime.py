@@ -131,6 +131,9 @@ COMMAND_CACHE_BYTES = 16 << 20
 IDLE_TTL_S = 1800.0
 """Idle seconds before an aggregate is evicted."""
 
+USERS_PER_STEP = 10_000
+"""How many of a loading guild's users are cached in one event loop iteration."""
+
 MAX_CONCURRENT_LOADS = 64
 """How many aggregates one caller may load concurrently."""
 
@@ -456,6 +459,10 @@ class Runtime:
         if snapshot is not None and roster is not None:
             snapshot.members, snapshot.summary = roster
             await self.users.load(roster.members)  # The preload lacks those who have changed.
+        if snapshot is not None and len(snapshot.users) > USERS_PER_STEP:
+            for users in batched(snapshot.users.values(), USERS_PER_STEP):
+                self.users.add(users)
+                await asyncio.sleep(0)
         return snapshot
 
     def adopt(self, preload: Preload) -> None:

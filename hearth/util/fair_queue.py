@@ -4,6 +4,7 @@ A request names whom it works for once, with `on_behalf_of`. Every queue that it
 """
 
 import asyncio
+import sys
 from collections import deque
 from collections.abc import AsyncGenerator, Callable, Generator, Hashable
 from concurrent.futures import ThreadPoolExecutor
@@ -12,12 +13,16 @@ from contextvars import ContextVar
 from dataclasses import dataclass
 from functools import partial
 from itertools import count
+from time import monotonic
 from typing import TypeVar
 
 T = TypeVar("T")
 
 Requester = tuple[Hashable, ...]
 """The user or address that work is charged to, and then the community if there is one."""
+
+MAX_LOOP_SHARE_S = 0.005
+"""Somebody's further work waits once theirs has run for this long in one event loop iteration."""
 
 _SERVER: Requester = ("server",)
 
@@ -89,13 +94,17 @@ class FairQueue:
         """Run `work` in one of the queue's own threads, so that it fills no other pool."""
         self._threads = self._threads or ThreadPoolExecutor(self._slots, "turn")
         loop = asyncio.get_running_loop()
-        return await self.hold(partial(loop.run_in_executor, self._threads, work))
+        result = await self.start(partial(loop.run_in_executor, self._threads, work))
+        return await asyncio.shield(result)
 
-    async def hold(self, start: Callable[[], asyncio.Future[T]]) -> T:
-        """Start work that can't be canceled. It keeps its slot even if its caller gives up."""
+    async def start(self, begin: Callable[[], asyncio.Future[T]]) -> asyncio.Future[T]:
+        """Begin work in turn, and return its future, which keeps the slot until it is done.
+
+        Threads can't be canceled, so await it through a shield.
+        """
         requester = await self._acquire()
         try:
-            result = start()
+            result = begin()
         except BaseException:
             self._release(requester)
             raise
@@ -106,7 +115,7 @@ class FairQueue:
                 done.exception()  # asyncio would log it if the caller has given up.
 
         result.add_done_callback(finish)
-        return await asyncio.shield(result)
+        return result
 
     async def _acquire(self) -> Requester:
         requester = _requester.get()
@@ -177,3 +186,35 @@ compute_threads = FairQueue(2, per_person=1)
 
 `asyncio.to_thread` has no turns, and stays free for short waits on the disk.
 """
+
+
+class _LoopShares:
+    """Spreads a burst of one person's requests over event loop iterations."""
+
+    def __init__(self) -> None:
+        self._loop: asyncio.AbstractEventLoop | None = None
+        self._started_at: dict[Hashable, float] = {}
+        self._backlogs = FairQueue(sys.maxsize, per_person=1)
+
+    async def wait(self) -> None:
+        """Let others go first if the requester has used up their share of this iteration.
+
+        Call it where many requests can continue at once. It returns at once for anybody else.
+        """
+        requester = _requester.get()
+        if requester is not _SERVER and self._elapsed_s(requester[0]) > MAX_LOOP_SHARE_S:
+            async with self._backlogs.turn():
+                await asyncio.sleep(0)
+            self._elapsed_s(requester[0])
+
+    def _elapsed_s(self, person: Hashable) -> float:
+        """Return the time since a person's first work in this iteration, which may begin now."""
+        loop = asyncio.get_running_loop()
+        if not self._started_at or loop is not self._loop:
+            self._loop, self._started_at = loop, {}
+            loop.call_soon(self._started_at.clear)
+        now = monotonic()
+        return now - self._started_at.setdefault(person, now)
+
+
+share_loop = _LoopShares().wait

@@ -67,6 +67,7 @@ from hearth.net.gateway.websocket.connection import WebSocketConnection
 from hearth.net.gateway.websocket.frames import WebSocketMessage, close_frame
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
+from hearth.util.fair_queue import on_behalf_of, share_loop
 
 logger = logging.getLogger(__name__)
 
@@ -553,8 +554,11 @@ class GatewayConnection(WebSocketConnection):
                 self.request_reconnect()  # A leader or the broker is away.
         elif isinstance(request, Resume):
             await self._resume(request)
-        elif self.session is not None and not await self._run_command(self.session, request):
-            self.close(DECODE_ERROR)
+        elif self.session is not None:
+            with on_behalf_of(self.session.user_id):
+                await share_loop()
+            if self.session is not None and not await self._run_command(self.session, request):
+                self.close(DECODE_ERROR)
 
     async def _run_command(self, session: Session, command: GatewayCommand) -> bool:
         endpoint = self.gateway.voice_endpoint(session)

@@ -10,6 +10,7 @@ import socket
 import time
 from collections.abc import Callable, Iterable
 from contextlib import suppress
+from functools import partial
 from ipaddress import IPv4Address, IPv6Address, ip_address, ip_network
 from threading import Thread
 from typing import Any
@@ -28,6 +29,7 @@ from yarl import URL
 
 from hearth.core.caches import BoundedDict
 from hearth.net.outbound.trust import SYSTEM_TRUST
+from hearth.util.fair_queue import FairQueue
 from hearth.util.hosts import is_private
 from hearth.util.no_proxy import is_exempt, read_exemptions
 
@@ -41,7 +43,7 @@ _COMPATIBLE = ip_network("::/96")
 _NAT64 = ip_network("64:ff9b::/96")
 
 MAX_LOOKUPS = 64
-"""Maximum number of concurrent DNS lookups. Each uses a thread."""
+"""Maximum number of concurrent DNS lookups. Each uses a thread, even after a timeout."""
 
 PROXIED_LOOKUP_WAIT_S = 2.0
 """How long a proxied request waits for its lookup. Behind a proxy, DNS may never answer."""
@@ -117,7 +119,9 @@ class OutboundPolicy:
             ports = DEFAULT_PORTS if url.explicit_port is None else (url.explicit_port,)
             self._allowed.update((url.raw_host, port) for port in ports)
         self._resolve_host = resolve_host
-        self._lookups = 0
+        self._lookups = FairQueue(
+            MAX_LOOKUPS, per_person=MAX_LOOKUPS // 4, per_community=MAX_LOOKUPS // 2
+        )
         self._blocked = tuple(f".{URL(f'http://{entry}').raw_host}" for entry in blocked)
         self._proxy = None if proxy is None else URL(proxy)
         self._exemptions = [] if proxy is None else read_exemptions()
@@ -168,7 +172,10 @@ class OutboundPolicy:
 
     async def resolve(self, host: str, port: int) -> list[str]:
         """Return the IP addresses of a host; `BlockedHostError` if one of them is internal."""
-        addresses = await self._resolve_in_thread(host)
+        if self._lookups.is_full(MAX_LOOKUPS):
+            raise OSError("too many host names are being looked up")
+        lookup = await self._lookups.start(partial(self._resolve_in_thread, host))
+        addresses = await asyncio.shield(lookup)
         if not self._is_proxy(host, port) and (host, port) not in self._allowed:
             _require_public(host, addresses)
         return addresses
@@ -183,15 +190,8 @@ class OutboundPolicy:
         """
         loop = asyncio.get_running_loop()
         future: asyncio.Future[list[str]] = loop.create_future()
-        if self._lookups >= MAX_LOOKUPS:
-            future.set_exception(OSError("too many host names are being looked up"))
-            return future
-        self._lookups += 1
 
         def set_result(addresses: list[str], error: Exception | None) -> None:
-            self._lookups -= 1
-            if future.done():
-                return  # The caller has given up.
             if error is None:
                 future.set_result(addresses)
             else:
@@ -242,11 +242,10 @@ class OutboundPolicy:
         now = time.monotonic()
         started_at, lookup = self._proxied_lookups.get(host, (now, None))
         if lookup is None or now - started_at > PROXIED_LOOKUP_TTL_S:
-            if self._lookups >= MAX_LOOKUPS:
+            if self._lookups.is_full(MAX_LOOKUPS):
                 raise BlockedHostError("Too many host names are being looked up.")
-            started_at, lookup = now, self._resolve_in_thread(host)
-            # Otherwise, asyncio would log a failure that comes after the wait.
-            lookup.add_done_callback(lambda done: done.exception())
+            lookup = await self._lookups.start(partial(self._resolve_in_thread, host))
+            started_at = now = time.monotonic()
             self._proxied_lookups[host] = started_at, lookup
         await asyncio.wait([lookup], timeout=started_at + PROXIED_LOOKUP_WAIT_S - now)
         if lookup.done() and lookup.exception() is None:

@@ -54,7 +54,7 @@ from hearth.net.rest.versions import API_PATH, downgrade_error
 from hearth.net.voice.protocol import VoiceClientInfo
 from hearth.runtime.runtime import Runtime
 from hearth.util.addresses import local_ipv4
-from hearth.util.fair_queue import on_behalf_of
+from hearth.util.fair_queue import compute_threads, on_behalf_of
 from hearth.util.hosts import has_labels
 from hearth.util.metrics import CONTENT_TYPE, Metrics
 
@@ -302,7 +302,9 @@ class HttpApp:
         if path.startswith(qr.PREFIX):
             peer = normalize_ip(request.remote)
             used = self._proxies.origin(peer, request.headers, request.scheme, request.host)
-            return qr.respond(path, qr.link_origin(self._public_url, used), self.trust)
+            draw = partial(qr.respond, path, qr.link_origin(self._public_url, used), self.trust)
+            with on_behalf_of(rate_limit_key(self.client_ip(request))):
+                return await compute_threads.run(draw)
         if (page := self.trust.respond(path)) is not None:
             return page
         if (icon := await self._icons.respond(request)) is not None:

@@ -26,6 +26,7 @@ from hearth.net.rest.urlencoded import parse_form
 from hearth.runtime.dispatch import PermissionCheck
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildScope
+from hearth.util.fair_queue import share_loop
 
 CONTENT_TYPE_INVALID = "CONTENT_TYPE_INVALID"
 
@@ -103,6 +104,7 @@ async def _read_all(request: web.BaseRequest, max_bytes: int) -> bytes:
         body += chunk
         if len(body) > max_bytes:
             raise web.HTTPRequestEntityTooLarge(max_bytes)
+    await share_loop()
     return bytes(body)
 
 
@@ -133,6 +135,7 @@ async def _read_multipart(
     except (ValueError, AssertionError, LookupError, RuntimeError, HttpProcessingError):
         # aiohttp raises these for incomplete parts, and for unknown charsets and encodings.
         raise _content_type_error("multipart body is malformed") from None
+    await share_loop()
     return _from_fields(operation, fields, decode), files
 
 

@@ -17,6 +17,7 @@ from typing import Any, NamedTuple, Protocol, TypeVar
 from hearth.core.batches import batched
 from hearth.core.ports.errors import DatabaseUnavailableError
 from hearth.store.health import StoreHealth
+from hearth.util.fair_queue import share_loop
 
 K = TypeVar("K")
 T = TypeVar("T")
@@ -379,13 +380,13 @@ class Database:
         # Every statement may wait for the GIL, so skip BEGIN unless it is needed.
         future = self._schedule_read()
         self._pending_reads.append((fn, future))
-        return await future
+        return await _resume_in_turn(future)
 
     async def query(self, fn: Callable[[SqlConnection], Deferred[T]]) -> T:
         """Like `read`, but `fn` only requests its reads, so concurrent calls share a round trip."""
         future = self._schedule_read()
         self._pending_queries.append((fn, future))
-        return await future
+        return await _resume_in_turn(future)
 
     async def read_batched(
         self, fn: BatchLoader[K, T], key: K, *, consistent: bool = False
@@ -400,7 +401,7 @@ class Database:
         )
         queues.setdefault(fn, []).append((key, future))
         try:
-            return await future
+            return await _resume_in_turn(future)
         except DatabaseUnavailableError:
             raise
         except Exception:  # noqa: BLE001 - the error can belong to a damaged row of another key
@@ -681,6 +682,13 @@ def _resolve(outcomes: Iterable[ReadOutcome]) -> None:
             future.set_result(value)
         else:
             future.set_exception(error)
+
+
+async def _resume_in_turn(future: "asyncio.Future[T]") -> T:
+    """Return a read's result. A batch wakes all its callers in one event loop iteration."""
+    result = await future
+    await share_loop()
+    return result
 
 
 def _create_pool(connections: Iterable[SqlConnection]) -> "SimpleQueue[SqlConnection]":

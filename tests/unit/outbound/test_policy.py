@@ -1,5 +1,6 @@
 """Requests to other servers reach public hosts and those that the operator allows."""
 
+import asyncio
 import subprocess
 import sys
 import threading
@@ -11,7 +12,13 @@ from aiohttp.test_utils import RawTestServer
 from yarl import URL
 
 from hearth.net.outbound import policy
-from hearth.net.outbound.policy import BlockedHostError, OutboundPolicy, is_public_address
+from hearth.net.outbound.policy import (
+    MAX_LOOKUPS,
+    BlockedHostError,
+    OutboundPolicy,
+    is_public_address,
+)
+from hearth.util.fair_queue import on_behalf_of
 
 ADDRESSES = {
     "93.184.215.14": True,
@@ -108,6 +115,25 @@ async def main():
 
 asyncio.run(main())
 """
+
+
+async def test_one_persons_silent_name_server_leaves_lookups_to_others():
+    may_answer = threading.Event()
+
+    def resolve_host(host):
+        if host == "slow":
+            may_answer.wait(10)
+        return []
+
+    policy = OutboundPolicy(resolve_host=resolve_host)
+    with on_behalf_of("ann"):
+        slow = asyncio.gather(*(policy.resolve("slow", 80) for _ in range(MAX_LOOKUPS)))
+    await asyncio.sleep(0)
+    with on_behalf_of("bob"):
+        assert await policy.resolve("quick", 80) == []
+    assert not slow.done()
+    may_answer.set()
+    await slow
 
 
 def test_a_silent_name_server_does_not_delay_the_end_of_the_process():

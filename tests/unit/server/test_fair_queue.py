@@ -3,11 +3,14 @@
 import asyncio
 import random
 import threading
+import time
 from collections import Counter
 
 import pytest
 
-from hearth.util.fair_queue import FairQueue, on_behalf_of
+from hearth.util import fair_queue
+from hearth.util.fair_queue import FairQueue, on_behalf_of, share_loop
+from hearth.util.loop import run_loop
 
 
 class Visitors:
@@ -130,3 +133,22 @@ async def test_the_work_of_a_community_does_not_starve_its_members():
     visitors = Visitors(FairQueue())
     await visitors.send(*[(0, 7)] * 3, ("ann", 7))
     assert await visitors.finish_all() == [(0, 7), ("ann", 7), (0, 7), (0, 7)]
+
+
+def test_a_burst_of_slow_requests_lets_others_go_in_between(monkeypatch):
+    monkeypatch.setattr(fair_queue, "MAX_LOOP_SHARE_S", 0.005)
+    events = []
+
+    async def request(person):
+        with on_behalf_of(person):
+            await share_loop()
+        events.append(person)
+        time.sleep(0.006)  # noqa: ASYNC251 - work on the event loop
+        asyncio.get_running_loop().call_soon(events.append, "|")
+
+    async def burst():
+        await asyncio.gather(*map(request, ["ann", "ann", "ann", "bob"]))
+
+    run_loop(burst())
+    assert events[:3] == ["ann", "bob", "|"]
+    assert "ann ann" not in " ".join(events)

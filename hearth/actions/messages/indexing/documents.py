@@ -26,8 +26,6 @@ from hearth.core.messages.search.index import (
 )
 from hearth.runtime.runtime import Runtime
 
-DOCUMENTS_PER_YIELD = 4
-
 _CREATE_KINDS = EntryKind.CREATE, EntryKind.IMPORT
 _INDEXED_KINDS = ADDITIONS | {EntryKind.UPDATE, EntryKind.DELETE, EntryKind.PIN, EntryKind.UNPIN}
 
@@ -73,7 +71,7 @@ async def _build_documents(
         if not runtime.search.ready:
             if i and not i % ENTRIES_PER_YIELD:
                 await asyncio.sleep(0)
-        elif i % DOCUMENTS_PER_YIELD == 1:
+        elif i:  # The longest message takes tens of milliseconds.
             await runtime.load.yield_if_due()
         if message.type not in USER_MESSAGE_TYPES:
             continue

@@ -5,7 +5,6 @@ failing device delays only itself. If several users' devices fail, the service c
 and gets one request at a time until one succeeds.
 """
 
-import asyncio
 import logging
 from collections.abc import Callable, Mapping
 from typing import Protocol
@@ -29,6 +28,7 @@ from hearth.core.rate_limits import Rate, RateLimitBucket
 from hearth.core.retry import backoff_s, parse_retry_after
 from hearth.net.outbound.policy import BlockedHostError, OutboundPolicy
 from hearth.runtime.settings import RuntimeSettings
+from hearth.util.fair_queue import FairQueue, on_behalf_of
 
 logger = logging.getLogger(__name__)
 
@@ -120,13 +120,13 @@ class _ServiceState:
         "devices",
         "failed",
         "is_probing",
-        "semaphore",
+        "requests",
         "throttled",
         "waiting",
     )
 
     def __init__(self) -> None:
-        self.semaphore = asyncio.Semaphore(MAX_CONCURRENCY)
+        self.requests = FairQueue(MAX_CONCURRENCY)
         self.waiting = 0
         self.backoff = _Backoff()
         """Applies to everyone while the service accepts no connections."""
@@ -230,16 +230,17 @@ class PushHttpClient:
             return DeliveryResult(result="later", wait_s=wait_s, reason=DELIVERY_ERRORS["too_many"])
         service.waiting += 1
         try:
-            async with service.semaphore:
-                if (wait_s := service.wait_s(device, self._clock.now())) > 0:
-                    return _unreachable(wait_s)
-                if not service.is_degraded:
-                    return await self._send(service, device, target, build_request)
-                service.is_probing = True
-                try:
-                    return await self._send(service, device, target, build_request)
-                finally:
-                    service.is_probing = False
+            with on_behalf_of(device.user_id if device else 0):
+                async with service.requests.turn():
+                    if (wait_s := service.wait_s(device, self._clock.now())) > 0:
+                        return _unreachable(wait_s)
+                    if not service.is_degraded:
+                        return await self._send(service, device, target, build_request)
+                    service.is_probing = True
+                    try:
+                        return await self._send(service, device, target, build_request)
+                    finally:
+                        service.is_probing = False
         finally:
             service.waiting -= 1
 
