@@ -7,6 +7,7 @@ from functools import partial
 from io import BytesIO
 
 import click
+from msgspec.json import encode
 from PIL import Image, ImageSequence
 
 from perf.support import servers
@@ -123,7 +124,7 @@ async def _list_loads(
     attachment = await account.upload("clip.gif", clip)
     rule = cases.rule_body(cases.costliest_rules()["patterns"])
     await account.must("POST", "/guilds/{guild_id}/auto-moderation/rules", rule)
-    avatar = {"avatar": data_uri(clip)}
+    avatar = encode({"avatar": data_uri(clip)})
     widths = iter((64, 96, 128, 160, 256))
 
     def at_once(send: Callable[[], Awaitable[object]]) -> Callable[[], Awaitable[object]]:
@@ -152,13 +153,15 @@ async def _measure_media(process: Server, tokens: list[str], count: int) -> list
     alone_s = median([await _time_photo(bob, photo) for _ in range(5)])
     waits, sizes, costs = Figures(), Figures(), Figures()
     for name, load in (await _list_loads(ann, gifs["video clip"], count)).items():
-        running, times = asyncio.ensure_future(load()), list[float]()
+        running, times, cpu_s = asyncio.ensure_future(load()), list[float](), 0.0
         while not running.done():
+            before_ns = process.cpu_ns()
             times.append(await _time_photo(bob, photo))
+            cpu_s = max(cpu_s, (process.cpu_ns() - before_ns) / 1e9)
             await asyncio.sleep(PHOTO_INTERVAL_S)
         await running
         waits[name] = max(times) - alone_s
-        progress(f"  a photo during {name:30} waits {waits[name]:.2f} s")
+        progress(f"  a photo during {name:30} waits {waits[name]:.2f} s, or {cpu_s:.2f} s of CPU")
     for name, gif in gifs.items():
         attachment = await ann.upload("a.gif", gif)
         before_ns = process.cpu_ns()

@@ -48,7 +48,7 @@ class Account:
         for name, path, body in (
             ("message_id", "/channels/{channel_id}/messages", {"content": "a"}),
             ("role_id", "/guilds/{guild_id}/roles", {}),
-            ("application_id", "/applications", {"name": "app"}),
+            ("application_id", "/applications", {"name": f"app{ids['guild_id']}"}),
         ):
             ids[name] = (await self.must("POST", path, body))["id"]
         webhook = await self.must("POST", "/channels/{channel_id}/webhooks", {"name": "hook"})

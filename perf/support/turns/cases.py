@@ -11,6 +11,7 @@ import aiohttp
 from msgspec.json import encode
 
 from hearth.actions.all import MODULES
+from hearth.core.guilds.channels import MAX_GUILD_CHANNELS
 from hearth.core.json_limits import MAX_ITEMS
 from hearth.core.operations import OPERATIONS
 from hearth.net.rest.bodies import MAX_PARTS
@@ -40,6 +41,8 @@ MARKDOWN = {
     "emoji": "\U0001f468\u200d\U0001f469\u200d",
 }
 """The part that each kind of text repeats."""
+
+MAX_OVERWRITES_PER_REQUEST = 100
 
 _RULES_PATH = "/guilds/{guild_id}/auto-moderation/rules"
 
@@ -106,6 +109,10 @@ def _post(account: Account, body: object, count: int) -> Awaitable[None]:
     return account.post_at_once([encode(body)] * count)
 
 
+async def _burst(account: Account, method: str, path: str, body: bytes | None = None) -> None:
+    await asyncio.gather(*(account.send(method, path, body) for _ in range(BURST)))
+
+
 async def _automod(account: Account) -> AsyncIterator[Case]:
     letters = "".join(random.Random(1).choices("ab", k=4000))
     for name, trigger in costliest_rules().items():
@@ -131,11 +138,7 @@ def _forms(account: Account) -> Iterator[Case]:
     yield "escaped form", partial(send, aiohttp.FormData({"content": "é" * 170_000}))
     yield "nested JSON", partial(send, b"[" * 70_000)
     values = encode({"embeds": [{"fields": [{"name": 1, "value": 1}] * 1000}] * 40})
-
-    async def send_burst(method: str, path: str, body: bytes) -> None:
-        await asyncio.gather(*(account.send(method, path, body) for _ in range(BURST)))
-
-    burst = partial(send_burst, "PATCH", "/guilds/{guild_id}")
+    burst = partial(_burst, account, "PATCH", "/guilds/{guild_id}")
     yield f"{BURST} bodies of many values", partial(burst, values)
     yield f"{BURST} long lists", partial(burst, encode({"features": ["a"] * MAX_ITEMS}))
 
@@ -185,13 +188,20 @@ async def _full_community(account: Account) -> AsyncIterator[Case]:
     while (await account.send("POST", f"{guild}/roles", {})).status < 300:
         pass
     roles = await account.must("GET", f"{guild}/roles")
-    overwrites = [{"id": role["id"], "type": 0, "allow": "1024"} for role in roles[:100]]
-    channel = {"name": "a", "topic": "a" * 1024, "permission_overwrites": overwrites}
-    while (await account.send("POST", f"{guild}/channels", channel)).status < 300:
+    rng = random.Random(1)
+
+    def make_channel() -> dict[str, Any]:
+        chosen = rng.sample(roles, MAX_OVERWRITES_PER_REQUEST)
+        overwrites = [{"id": role["id"], rng.choice(("allow", "deny")): "1024"} for role in chosen]
+        return {"name": "a", "topic": "a" * 1024, "permission_overwrites": overwrites}
+
+    while (await account.send("POST", f"{guild}/channels", make_channel())).status < 300:
         pass
     channels = await account.must("GET", f"{guild}/channels")
+    assert len(channels) == MAX_GUILD_CHANNELS
     yield "fill a community with roles, channels and overwrites", partial(asyncio.sleep, 0)
     yield "list all channels", partial(account.must, "GET", f"{guild}/channels")
+    yield f"list all channels {BURST} times", partial(_burst, account, "GET", f"{guild}/channels")
     for name, rows in (("channels", channels), ("roles", roles[1:])):
         order = [{"id": row["id"], "position": n} for n, row in enumerate(reversed(rows), 1)]
         yield f"reorder all {name}", partial(account.must, "PATCH", f"{guild}/{name}", order)
@@ -201,6 +211,7 @@ async def _full_community(account: Account) -> AsyncIterator[Case]:
     for template in await account.must("GET", f"{guild}/templates"):
         path = f"/guilds/templates/{template['code']}"
         yield "show the template", partial(account.must, "GET", path)
+        yield f"show the template {BURST} times", partial(_burst, account, "GET", path)
         yield "use the template", partial(account.must, "POST", path, {"name": "Copy"})
     yield "delete a role", partial(account.must, "DELETE", f"{guild}/roles/{roles[1]['id']}")
     await account.client.close()
