@@ -8,6 +8,7 @@ import asyncio
 import json
 import logging
 from asyncio.subprocess import DEVNULL
+from collections import Counter
 from typing import Any
 
 from hearth.core.messages.files.image_processor import InvalidImageError
@@ -18,6 +19,9 @@ from hearth.util.fair_queue import FairQueue
 logger = logging.getLogger(__name__)
 
 IDLE_TIMEOUT_S = 60.0
+
+MAX_WORKER_WAIT_S = 0.1
+"""Most quick work ends within this time, which is less than a new worker needs to start."""
 
 REQUEST_TIMEOUT_S = 40.0
 """Timeout for one image. Workers have a lower limit on CPU time."""
@@ -36,6 +40,9 @@ class WorkerProcesses:
             "large": FairQueue(),
             "long": FairQueue(),
         }
+        self._running = Counter[str]()
+        self._wanted: asyncio.Future[None] | None = None
+        """Done when a worker becomes idle. Only one quick request can wait for another."""
         self._idle: list[Process] = []
         self._idle_timer: asyncio.TimerHandle | None = None
 
@@ -63,10 +70,10 @@ class WorkerProcesses:
         self, lane: str, request: dict[str, Any], timeout_s: float
     ) -> dict[str, Any]:
         async with self._lanes[lane].turn():
-            # Long work leaves a worker idle, so that the next photo needn't wait for one to start.
-            worker = await self._take_worker(spare=1 if lane == "long" else 0)
+            worker = await self._take_worker(lane)
             assert worker.stdin is not None
             assert worker.stdout is not None
+            self._running[lane] += 1
             try:
                 worker.stdin.write(json.dumps(request).encode() + b"\n")
                 await worker.stdin.drain()
@@ -83,12 +90,21 @@ class WorkerProcesses:
             except BaseException:
                 child_process.kill(worker)
                 raise
+            finally:
+                self._running[lane] -= 1
             self._idle.append(worker)
+            if self._wanted is not None and not self._wanted.done():
+                self._wanted.set_result(None)
             self._reset_idle_timer()
         return response
 
-    async def _take_worker(self, *, spare: int) -> Process:
+    async def _take_worker(self, lane: str) -> Process:
         """Return a running worker. The OOM killer takes idle ones before the server."""
+        if lane == "quick" and self._running[lane] and not self._idle:
+            self._wanted = asyncio.get_running_loop().create_future()
+            await asyncio.wait([self._wanted], timeout=MAX_WORKER_WAIT_S)
+        # Long work leaves a worker idle, so that the next photo needn't wait for one to start.
+        spare = 1 if lane == "long" else 0
         while len(self._idle) > spare:
             worker = self._idle.pop()
             if worker.stdin is not None and not worker.stdin.is_closing():

@@ -1,7 +1,7 @@
 """The interface for processing untrusted images, audio, video and web pages."""
 
 from collections.abc import AsyncIterable
-from typing import Literal, Protocol
+from typing import TYPE_CHECKING, Literal, Protocol
 
 from msgspec import Struct
 
@@ -10,7 +10,9 @@ from hearth.core.messages.files.image_conversion import Crop
 from hearth.core.messages.files.images import OutputImageType
 from hearth.core.messages.files.media_headers import MediaInfo
 from hearth.core.messages.previews.open_graph import PageMetadata
-from hearth.core.webhooks.feeds.models import FeedDocument
+
+if TYPE_CHECKING:  # Importing it would add half to the time that a worker needs to start.
+    from hearth.core.webhooks.feeds.models import FeedDocument
 
 MAX_PIXELS = 64_000_000
 """Maximum pixels per image that is decoded. All frames of an animation may have 8 times more."""
@@ -145,7 +147,7 @@ class MediaProcessor(Protocol):
 
     async def parse_feed(
         self, data: bytes, content_type: str, url: str, private_url: str
-    ) -> FeedDocument:
+    ) -> "FeedDocument":
         """Parse a feed, or find the feed of a web page, in a subprocess.
 
         `url` is the response's. `private_url` is the request's if it may have a secret, or empty.
