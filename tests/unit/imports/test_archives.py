@@ -7,6 +7,7 @@ import random
 import stat
 import struct
 import time
+import tracemalloc
 import unicodedata
 import zipfile
 from collections.abc import Iterator
@@ -172,6 +173,27 @@ def test_an_oversized_directory_is_rejected_before_it_is_parsed(tmp_path: Path) 
     end = struct.pack("<4s8x2I2x", b"PK\5\6", len(directory), len(body))
     written(tmp_path, {"a.zip": body + directory + end})
     assert failure(tmp_path / "a.zip") == "export_has_too_many_files"
+
+
+@pytest.mark.parametrize("declared_bytes", [None, 1000])
+def test_a_zip_bomb_is_refused_in_little_memory(tmp_path: Path, declared_bytes: int | None) -> None:
+    size = 48 << 20
+    bomb = zipped({"a.json": bytes(size)})
+    if declared_bytes is not None:
+        bomb = bomb.replace(size.to_bytes(4, "little"), declared_bytes.to_bytes(4, "little"))
+    written(tmp_path, {"a.zip": bomb})
+
+    def read() -> None:
+        with closing(ImportArchive(tmp_path / "a.zip")) as archive:
+            archive.read_all(archive.entries[0], 1 << 20)
+
+    tracemalloc.start()
+    try:
+        with pytest.raises((ImportSourceError, FileUnavailableError)):
+            read()
+        assert tracemalloc.get_traced_memory()[1] < size // 10
+    finally:
+        tracemalloc.stop()
 
 
 def test_zips_that_cannot_be_read_say_why(tmp_path: Path) -> None:
