@@ -65,7 +65,7 @@ _ATTACHMENT = re.compile(rf"^attachments/({_ID})/({_ID})/[^/]+$")
 _RANGE = re.compile(r"^bytes=(\d{0,19})-(\d{0,19})$")
 
 _TYPES: Mapping[str, OutputImageType] = {
-    "png": "png", "jpg": "jpeg", "jpeg": "jpeg", "gif": "gif", "webp": "webp",
+    "png": "png", "jpg": "jpeg", "jpeg": "jpeg", "gif": "gif", "webp": "webp", "avif": "avif",
 }  # fmt: skip
 
 MIN_SIZE, MAX_SIZE = 16, 4096
@@ -100,8 +100,8 @@ class FileRoutes:
     async def _route(self, request: web.BaseRequest, path: str) -> web.StreamResponse:
         asset = await find_asset(self._runtime, path)
         if asset is not None:
-            extension = path.partition(".")[2] or asset.type
-            return await self._serve_image(request, asset, _TYPES.get(extension, "webp"))
+            type = _TYPES.get(path.partition(".")[2]) or _default_type(asset.type)
+            return await self._serve_image(request, asset, type)
         attachment = _ATTACHMENT.match(path)
         if attachment is not None:
             return await self._serve_attachment(request, int(attachment[1]), int(attachment[2]))
@@ -239,7 +239,7 @@ class FileRoutes:
             return await self._serve_blob(request, runtime.blobs, file.blob, headers)
         # The media proxy: another size or format of the image.
         type, size, animated = requested
-        form = type or _TYPES.get(content_type.removeprefix("image/"), "webp")
+        form = type or _default_type(content_type.removeprefix("image/"))
         make = runtime.images.make_variant
         if is_preview:
             make = partial(runtime.images.make_preview, max_bytes=MAX_PREVIEW_BYTES)
@@ -286,11 +286,11 @@ class FileRoutes:
     ) -> web.StreamResponse:
         """Return an image in the format and size that the URL asks for.
 
-        Animations stay animated as GIF, and as WebP with `animated=true`.
+        Animations stay animated as GIF, and as WebP or AVIF with `animated=true`.
         """
         size = _parse_size(request.query.get("size"))
         animated = type == "gif" or (
-            type == "webp" and request.query.get("animated", "").lower() in ("true", "1")
+            type in ("webp", "avif") and request.query.get("animated", "").lower() in ("true", "1")
         )
         headers = {"Content-Type": IMAGE_MIME_TYPES[type], "Cache-Control": CACHE_FOREVER}
         if type == asset.type and size is None:
@@ -383,6 +383,11 @@ def png_response(image: PngImage, extra_headers: Mapping[str, str]) -> web.Respo
         **extra_headers,
     }
     return web.Response(body=image.data, content_type="image/png", headers=headers)
+
+
+def _default_type(original: str) -> OutputImageType:
+    """Return the format for a URL that names none. AVIF is too costly to encode unasked."""
+    return "webp" if original == "avif" else _TYPES.get(original, "webp")
 
 
 def _requested_variant(

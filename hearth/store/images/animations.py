@@ -2,6 +2,7 @@
 
 import io
 from collections.abc import Iterator
+from typing import Any
 
 from PIL import Image
 
@@ -16,27 +17,30 @@ class _FrameStream(Image.Image):
         self._durations = durations
 
     def seek(self, frame: int) -> None:
-        current = next(self._frames)
+        current = next(self._frames, None)
+        if current is None:
+            raise EOFError
         self.im, self._mode, self._size = current.im, current.mode, current.size
         self._durations.append(current.info["duration"])
 
 
-def encode_webp(frames: Iterator[Image.Image], count: int, quality: int) -> bytes:
-    """Encode `count` frames, each with its duration and loop count in `info`."""
+def encode_frames(
+    frames: Iterator[Image.Image], count: int, encoder: str, options: dict[str, Any]
+) -> bytes:
+    """Encode `count` frames as WebP or AVIF, each with its duration and loop count in `info`."""
     first = next(frames)
     durations: list[int] = [first.info["duration"]]
     output = io.BytesIO()
     first.save(
         output,
-        "WEBP",
+        encoder,
         save_all=True,
         append_images=[_FrameStream(frames, count - 1, durations)],
         duration=durations,
         loop=first.info["loop"],
         icc_profile=first.info.get("icc_profile"),
-        quality=quality,
-        method=2,
-        # Key frames only help seeking. Without them, a frame holds just what has changed.
+        # Key frames only help seeking. Without them, a WebP frame holds just what has changed.
         kmax=0,
+        **options,
     )
     return output.getvalue()

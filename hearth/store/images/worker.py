@@ -66,7 +66,14 @@ CPU_BYTES_PER_S = 10_000_000
 FRAMES_FACTOR = 8
 """All frames of an animation may have this many times the pixels of one image."""
 
-JPEG_QUALITY, WEBP_QUALITY = 90, 85
+QUALITIES: dict[OutputImageType, int] = {"jpeg": 90, "webp": 85, "avif": 70}
+"""Each lossy format has its own scale. These look alike."""
+
+_ENCODER_OPTIONS: dict[OutputImageType, dict[str, Any]] = {
+    "webp": {"method": 2},
+    "avif": {"speed": 9, "max_threads": 1},
+}
+"""Faster than the defaults, for slightly larger files."""
 
 ROTATED_QUALITIES = 90, 80, 70, 50, 25
 """A rotated WebP image gets the first of these that doesn't enlarge it."""
@@ -98,6 +105,7 @@ _FORMATS: dict[InputImageType, str] = {
     "heic": "HEIF",
 }
 _ORIENTATION = 0x0112
+_ANIMATED_TYPES = ("gif", "webp", "avif")
 _STILL_TYPES = ("jpeg", "heic")
 """Further images in these files are depth maps or bursts, not frames of an animation."""
 
@@ -297,7 +305,7 @@ def _encode_rotated(image: Image.Image, original: str) -> bytes:
         is_lossless = b"VP8L" in source.read(COLOR_HEADER_BYTES)
     attempts: list[bytes] = []
     if is_lossless:
-        attempts.append(_encode([image], "webp", WEBP_QUALITY, lossless=True))
+        attempts.append(_encode([image], "webp", QUALITIES["webp"], lossless=True))
     for quality in ROTATED_QUALITIES:
         if attempts and len(attempts[-1]) <= max_bytes:
             break
@@ -400,7 +408,7 @@ def _render_variant(request: dict[str, Any]) -> dict[str, Any]:
     """
     source_type, image = _open(request["file"])
     kind: OutputImageType = request["type"]
-    can_animate = request["moving"] and kind in ("gif", "webp") and source_type not in _STILL_TYPES
+    can_animate = request["moving"] and kind in _ANIMATED_TYPES and source_type not in _STILL_TYPES
     count = getattr(image, "n_frames", 1) if can_animate else 1
     _check_frames(image, count)
     max_bytes: int | None = request.get("max_bytes")
@@ -466,8 +474,9 @@ def _encode_variant(
             yield small
         image.close()  # The encoder needs the memory.
 
-    if count > 1 and kind == "webp" and max_bytes is None:
-        return strip(kind, animations.encode_webp(iter_frames(), count, WEBP_QUALITY))
+    if count > 1 and kind in ("webp", "avif") and max_bytes is None:
+        options = _ENCODER_OPTIONS[kind] | {"quality": QUALITIES[kind]}
+        return strip(kind, animations.encode_frames(iter_frames(), count, _FORMATS[kind], options))
     return _encode_within(list(iter_frames()), kind, max_bytes or sys.maxsize)
 
 
@@ -493,7 +502,7 @@ def _shrink(image: Image.Image, size: int, *, keep_gamut: bool) -> Image.Image:
 
 def _encode_within(frames: list[Image.Image], kind: OutputImageType, max_bytes: int) -> bytes:
     """Encode the frames. If they exceed `max_bytes`, lower the quality and then the size."""
-    data = _encode(frames, kind, JPEG_QUALITY if kind == "jpeg" else WEBP_QUALITY)
+    data = _encode(frames, kind, QUALITIES.get(kind, 100))
     if len(data) > max_bytes and kind in ("jpeg", "webp"):
         data = _encode(frames, kind, REDUCED_QUALITY)
     while len(data) > max_bytes:
@@ -513,8 +522,8 @@ def _encode(
     """Return a file without the Exif data and comments that Pillow copies from its source."""
     image = frames[0]
     options: dict[str, Any] = {"quality": quality, "icc_profile": image.info.get("icc_profile")}
+    options |= _ENCODER_OPTIONS.get(kind, {})
     if kind == "webp":
-        options["method"] = 2  # Faster than the default, for slightly larger files.
         options["lossless"] = lossless
     if len(frames) > 1:
         options |= {"save_all": True, "append_images": frames[1:], "disposal": 2}

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from PIL import Image, ImageChops, ImageOps, ImageStat
+from PIL import Image, ImageChops, ImageOps, ImageSequence, ImageStat
 
 from hearth.core.messages.files.blobs import BlobNotFoundError
 from hearth.core.messages.files.image_processor import InvalidImageError
@@ -162,6 +162,19 @@ async def test_photos_of_108_million_pixels_have_a_preview(rig: Rig, turned: int
     assert SECRET not in await read(rig.blobs, blob.hash)
     key = await rig.pool.make_variant(blob.hash, "webp", 120, animated=False)
     assert decode_image(await read(rig.cache, key)).size == tuple(side // 100 for side in upright)
+
+
+async def test_an_animated_avif_keeps_its_timing_and_later_transparency(rig: Rig) -> None:
+    frames = [Image.new("RGBA", (32, 32), color) for color in ("red", "blue", (0, 0, 0, 0))]
+    file = BytesIO()
+    frames[0].save(file, "WEBP", save_all=True, append_images=frames[1:], duration=[50, 200, 80])
+    blob, _ = await rig.clean(file.getvalue())
+    key = await rig.pool.make_variant(blob.hash, "avif", 32, animated=True)
+    found = []
+    for frame in ImageSequence.Iterator(decode_image(await read(rig.cache, key))):
+        pixel = frame.convert("RGBA").getpixel((16, 16))
+        found.append((frame.info["duration"], pixel[3] > 128))
+    assert found == [(50, True), (200, True), (80, False)]
 
 
 async def test_avif_is_read_and_shown_in_other_formats(rig: Rig) -> None:

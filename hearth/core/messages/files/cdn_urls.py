@@ -13,7 +13,7 @@ from hearth.core.messages.files.attachments import has_valid_signature, sign_att
 
 _ID = r"[0-9]{1,20}"
 _HASH = r"(?:a_)?[0-9a-f]{32}"
-_EXTENSION = r"(?:\.(?:png|jpe?g|gif|webp))?"
+_EXTENSION = r"(?:\.(?:png|jpe?g|gif|webp|avif))?"
 _BASE = r"https?://(?:(?:cdn|media)\.discordapp\.(?:com|net)|[\w.:\[\]-]{1,260}/(?:cdn|media))/"
 
 _CDN_URL = re.compile(rf"(?:{_BASE}|/(?:cdn|media)/)([^?#]+)\??([^#]*)")

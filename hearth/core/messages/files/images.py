@@ -4,10 +4,10 @@ import base64
 import re
 from typing import Literal
 
-OutputImageType = Literal["png", "jpeg", "gif", "webp"]
+OutputImageType = Literal["png", "jpeg", "gif", "webp", "avif"]
 """Formats that Hearth writes."""
 
-InputImageType = OutputImageType | Literal["avif", "heic"]
+InputImageType = OutputImageType | Literal["heic"]
 """Formats that Hearth recognizes."""
 
 IMAGE_MIME_TYPES: dict[InputImageType, str] = {

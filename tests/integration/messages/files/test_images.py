@@ -50,9 +50,11 @@ async def test_each_kind_of_image_has_its_url(
         for url in (f"{path}.png", path):
             async with http.get(url) as response:
                 assert (response.status, await response.read()) == (200, LARGE), url
-        async with http.get(f"{path}.webp?size=64") as response:
-            image = decode_image(await response.read())
-            assert (response.content_type, image.size) == ("image/webp", (64, 43)), path
+        for kind in ("webp", "avif"):
+            async with http.get(f"{path}.{kind}?size=64") as response:
+                image = decode_image(await response.read())
+                assert (response.content_type, image.size) == (f"image/{kind}", (64, 43)), path
+                assert image.format == kind.upper()
         wrong = "0" * 32
         for other in (
             path[:-32] + wrong,
@@ -80,6 +82,23 @@ async def test_images_are_available_in_several_sizes(
         tag = response.headers["ETag"]
     async with http.get(url, headers={"If-None-Match": tag}) as response:
         assert response.status == 304
+
+
+@pytest.mark.parametrize("uploaded", ["gif", "webp", "avif"])
+async def test_an_animation_converts_to_each_format(
+    guild_env: GuildEnv, http: aiohttp.ClientSession, uploaded: str
+) -> None:
+    body = {"name": "spin", "image": data_uri(animation(uploaded))}
+    emoji = (await guild_env.ann.post(f"/guilds/{guild_env.guild}/emojis", body)).body
+    for suffix, expected in {
+        ".avif?size=16&animated=true": ("AVIF", 3),
+        ".avif?size=16": ("AVIF", 1),
+        ".gif?size=16": ("GIF", 3),
+        "?size=16": ("GIF", 3) if uploaded == "gif" else ("WEBP", 1),
+    }.items():
+        async with http.get(f"emojis/{emoji['id']}{suffix}") as response:
+            image = decode_image(await response.read())
+        assert (image.format, image.n_frames) == expected, suffix
 
 
 async def test_default_avatars(http: aiohttp.ClientSession) -> None:
