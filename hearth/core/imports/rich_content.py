@@ -10,7 +10,11 @@ import msgspec
 from msgspec import UNSET, UnsetType
 
 from hearth.core.bots.components.forms import Components
-from hearth.core.bots.components.serialization import disable_components, serialize_components
+from hearth.core.bots.components.serialization import (
+    disable_components,
+    format_label,
+    serialize_components,
+)
 from hearth.core.bots.components.validation import component_problems, version_1_problems
 from hearth.core.errors import ApiError
 from hearth.core.imports.sanitize import (
@@ -210,9 +214,13 @@ def _link_files(value: object, files: FilesByUrl, depth: int = 2 * _MAX_DEPTH) -
 
 def extract_text(components: Sequence[Json]) -> str:
     """Return the texts of components as paragraphs, for a message that loses its layout."""
-    return "\n\n".join(
-        filter(None, (as_text(c.get("content")) for c in _walk_objects(list(components))))
+    texts = (
+        format_label(as_text(item.get("label")))
+        if "components" in item
+        else as_text(item.get("content"))
+        for item in _walk_objects(list(components))
     )
+    return "\n\n".join(filter(None, texts))
 
 
 # Polls

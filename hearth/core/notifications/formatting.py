@@ -14,6 +14,7 @@ from hearth.core.messages.files.attachments import Attachment
 from hearth.core.messages.models import Message, MessageFlag
 from hearth.core.notifications.push.ports import Notification
 from hearth.core.text.markdown import MarkdownToken, outside_spoilers, parse
+from hearth.core.text.message_parts import display_text
 from hearth.core.text.shortcodes import replace_shortcodes
 from hearth.core.text.unicode import ellipsize, single_line
 from hearth.core.users.models import User
@@ -234,7 +235,7 @@ def render_plain_text(
         tokens = islice(outside_spoilers(parse(source)), 2 * MAX_BODY_LENGTH)
         return single_line("".join(map(plain, tokens)))
 
-    text = " · ".join(filter(None, map(line, (message.text, _headline(message)))))
+    text = " · ".join(filter(None, map(line, (display_text(message), _headline(message)))))
     return ellipsize(text, MAX_BODY_LENGTH) or _describe_media(message, strings)
 
 

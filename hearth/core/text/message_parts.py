@@ -6,8 +6,9 @@ from typing import Literal, NamedTuple
 from hearth.core.bots.components.serialization import (
     decode_components,
     find_component_files,
-    walk_stored,
+    join_text_displays,
 )
+from hearth.core.bots.components.tree import walk_nodes
 from hearth.core.messages.embeds import EmbedObject, decode_embeds
 from hearth.core.messages.files.attachments import Attachment
 from hearth.core.messages.models import Message, MessageFlag
@@ -49,6 +50,13 @@ def authored_text(message: Message) -> str:
     return "\n".join(text for kind, text in message_parts(message) if kind in ("text", "url"))
 
 
+def display_text(message: Message) -> str:
+    """Return `Message.text` with the labels of its collapsibles, for showing it without them."""
+    if message.content or message.components is None:
+        return message.content
+    return join_text_displays(decode_components(message.components), with_labels=True)
+
+
 def visible_files(message: Message) -> Sequence[Attachment]:
     """Return the author's files that readers see. In version 2, a component must name them."""
     if message.flags & MessageFlag.IS_COMPONENTS_V2:
@@ -76,8 +84,7 @@ def _embed_parts(embed: EmbedObject) -> Iterator[TextPart]:
 
 def _component_parts(components: bytes) -> Iterator[TextPart]:
     """Yield labels and descriptions. Text displays are in `Message.text`."""
-    for _, component in walk_stored(decode_components(components)):
-        parts = (part for key in ("options", "items", "groups") for part in component.get(key, ()))
-        for item in (component, *parts):
+    for _, node in walk_nodes(decode_components(components)):
+        for item in (node, *node.get("options", ())):
             yield from _parts("text", *map(item.get, ("label", "placeholder", "description")))
             yield from _parts("url", item.get("url"))

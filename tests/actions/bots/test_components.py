@@ -8,8 +8,11 @@ import pytest
 from hearth.actions.messages.render import try_decode_message
 from hearth.core.errors import EMPTY_MESSAGE, INVALID_FORM, NOT_THE_AUTHOR
 from hearth.core.i18n.english import ENGLISH
+from hearth.core.imports.bridge.payloads import translate_text
+from hearth.core.moderation.retention.files import without_files
 from hearth.core.notifications.formatting import render_plain_text
 from hearth.core.operations import Principal
+from hearth.core.text.message_parts import authored_text
 from tests.conformance.facts import response_errors
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
 from tests.support.actions.attachments import post, uploaded_file
@@ -17,6 +20,7 @@ from tests.support.actions.messages import at, result_ids
 from tests.support.samples.components import (
     V2,
     button,
+    collapsible,
     container,
     error_codes,
     file,
@@ -152,6 +156,35 @@ async def test_texts_mention_notify_and_are_found(app: AppHarness) -> None:
     quiet = await post(app, components=args, flags=V2, allowed_mentions={})
     assert quiet["mentions"] == []
     assert (await edit(app, quiet, components=[*args, row(button())]))["mentions"] == []
+
+
+async def test_every_reader_of_a_message_sees_into_a_collapsible(app: AppHarness) -> None:
+    faq = collapsible(
+        text(f"Ask <@{ANN}>"),
+        file("attachment://a.txt"),
+        label=f"*Who* is <@{CAT}>?",
+        description="Staff",
+    )
+    hidden = container(collapsible(text("Cake"), label="Dessert"), spoiler=True)
+    result = await post(app, await uploaded_file(app), components=[faq, hidden], flags=V2)
+    assert [mention["id"] for mention in result["mentions"]] == [str(ANN)]
+    assert result["attachments"] == []
+    shown = result["components"][0]["items"][0]["components"][1]
+    assert (shown["name"], shown["size"]) == ("a.txt", 5)
+    for word in ("who", "staff", "ask"):
+        assert await result_ids(app, content=word) == [int(result["id"])]
+    message = try_decode_message(app.log.get(TEXT, int(result["id"])))
+    assert message is not None
+    assert {"Staff", "Dessert"} <= {*authored_text(message).splitlines()}
+    notice = render_plain_text(message, lambda kind, _: kind, ENGLISH.notifications)
+    assert notice.replace("\u200b", "").startswith(f"*Who* is <@{CAT}>? Ask @user")
+    assert "Dessert" not in notice
+    assert translate_text(message, {}, ()).endswith("||**Dessert**||\n\n||Cake||")
+    expired = without_files(message, message.attachments)
+    assert b"attachment://" not in expired.components
+    assert expired.text == message.text
+    edited = await edit(app, result, components=result["components"], attachments=[])
+    assert edited["components"] == result["components"]
 
 
 async def test_search_finds_only_the_files_that_a_layout_shows(app: AppHarness) -> None:

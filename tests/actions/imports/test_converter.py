@@ -28,7 +28,17 @@ from tests.support.actions.attachments import uploaded_file
 from tests.support.actions.converter import eve, losses, read, run_import
 from tests.support.actions.fake_source import NEWS, OLD, ROLE, TALK, THREAD, channel, old_id
 from tests.support.actions.import_runs import ImportEnv, move, single_process
-from tests.support.samples.components import button, row
+from tests.support.samples.components import (
+    V2,
+    button,
+    collapsible,
+    container,
+    menu_item,
+    overflow_menu,
+    row,
+    section,
+    thumbnail,
+)
 from tests.support.samples.images import data_uri, still
 
 assert move
@@ -227,6 +237,29 @@ async def test_a_missing_file_always_shows_its_name(move: ImportEnv) -> None:
     assert forward["message_snapshots"][0]["message"]["content"] == "Look\n[c.pdf]"
     assert len(many["content"]) <= 4000
     assert {(line[:3], line[-3:]) for line in many["content"].split("\n")} == {("||[", "]||")}
+
+
+@single_process
+async def test_the_deepest_layout_is_imported(move: ImportEnv) -> None:
+    old = move.old
+    old.said.clear()
+    old.files = {"png": still()}
+    image = {"url": "https://old.example/p.png", "file_url": "png"}
+    menu = overflow_menu(menu_item(emoji={"name": "🔥"}))
+    faq = collapsible(section(thumbnail("", media=image, size=4)), row(menu), expanded=True)
+    old.say(TALK, [1], content="", flags=V2, components=[container(faq)])
+    unknown = collapsible({"type": 99, "content": "Be kind."}, label="Rules")
+    old.say(TALK, [2], content="", flags=V2, components=[unknown])
+    assert await run_import(move) == {"components_invalid": 1}
+    # Discord's OpenAPI document doesn't describe the fields of a collapsible in a response.
+    flattened, kept = await move.app.call("list_messages", move.owner, channel_id=TALK)
+    (item,) = kept["components"][0]["components"][0]["items"]
+    picture = item["components"][0]["accessory"]
+    assert (item["label"], item["expanded"], picture["size"]) == ("More", True, 4)
+    assert picture["media"]["attachment_id"]
+    (action,) = item["components"][1]["components"][0]["groups"][0]["components"]
+    assert (action["emoji"], action["disabled"]) == ({"name": "🔥"}, True)
+    assert flattened["content"] == "**Rules**\n\nBe kind."
 
 
 _KEYS = [

@@ -93,3 +93,8 @@ def menu_item(custom_id: str = "edit", **more: Any) -> Json:
 def overflow_menu(*items: Json, **more: Any) -> Json:
     """Return an overflow menu with one group."""
     return {"type": 25, "groups": [{"components": items} | more]}
+
+
+def collapsible(*components: Json, label: str = "More", **more: Any) -> Json:
+    """Return a collapsible with one item."""
+    return {"type": 24, "items": [{"label": label, "components": list(components)} | more]}

@@ -11,7 +11,6 @@ from hearth.core.bots.components.messages import with_components
 from hearth.core.bots.components.serialization import (
     disable_components,
     serialize_modal,
-    walk_stored,
 )
 from hearth.core.bots.components.submissions import (
     AvailableChoices,
@@ -19,6 +18,7 @@ from hearth.core.bots.components.submissions import (
     validate_component_input,
     validate_modal_submission,
 )
+from hearth.core.bots.components.tree import prune_nodes, walk_stored
 from hearth.core.bots.components.validation import modal_problems
 from hearth.core.errors import INVALID_FORM, ApiError, invalid_form
 from hearth.core.messages.files.attachments import Attachment
@@ -29,6 +29,7 @@ from tests.support.samples.components import (
     V2,
     Json,
     button,
+    collapsible,
     container,
     error_codes,
     file,
@@ -109,6 +110,7 @@ IN_A_ROW: list[tuple[Json, str, str]] = [
         "COMPONENT_TOO_MANY_DEFAULT_VALUES",
     ),
     (text_input(), "type", "UNION_TYPE_CHOICES"),
+    ({"type": 28, "custom_id": "k"}, "type", "UNION_TYPE_CHOICES"),
     ({"type": [2]}, "type", "UNION_TYPE_CHOICES"),
     ({"style": 1}, "type", "BASE_TYPE_REQUIRED"),
 ]
@@ -140,6 +142,30 @@ BAD: list[tuple[list[Any], str, str]] = [
     ([gallery("attachment://gone.png")], ".0.items.0.media.url", NO_FILE),
     ([file("https://a.example/a.txt")], ".0.file.url", NO_FILE),
     ([{"type": 14, "spacing": 3}], ".0.spacing", "BASE_TYPE_CHOICES"),
+    ([section(thumbnail("https://a.example/", size=5))], ".0.accessory.size", "BASE_TYPE_CHOICES"),
+    ([{"type": 24, "items": []}], ".0.items", "BASE_TYPE_BAD_LENGTH"),
+    (
+        [{"type": 24, "items": collapsible(text())["items"] * 11}],
+        ".0.items",
+        "BASE_TYPE_BAD_LENGTH",
+    ),
+    ([collapsible()], ".0.items.0.components", "BASE_TYPE_BAD_LENGTH"),
+    ([collapsible(text(), label="x" * 101)], ".0.items.0.label", "BASE_TYPE_BAD_LENGTH"),
+    (
+        [collapsible(text(), description="x" * 101)],
+        ".0.items.0.description",
+        "BASE_TYPE_MAX_LENGTH",
+    ),
+    ([collapsible(collapsible(text()))], ".0.items.0.components.0.type", "UNION_TYPE_CHOICES"),
+    ([collapsible(container(text()))], ".0.items.0.components.0.type", "UNION_TYPE_CHOICES"),
+    ([collapsible(*[text()] * 40)], "", "COMPONENT_MAX_TOTAL_COMPONENTS_EXCEEDED"),
+    ([text("x" * 4000), collapsible(text())], "", "COMPONENT_DISPLAYABLE_TEXT_SIZE_EXCEEDED"),
+    ([collapsible(file("attachment://gone"))], ".0.items.0.components.0.file.url", NO_FILE),
+    (
+        [collapsible(row(link("javascript:x")))],
+        ".0.items.0.components.0.components.0.url",
+        "URL_TYPE_INVALID_SCHEME",
+    ),
 ]
 
 
@@ -161,6 +187,7 @@ def test_the_limits_themselves_are_accepted() -> None:
     rows = [row(*(button(f"{i}{j}".ljust(100), label="x" * 80) for j in "abcde")) for i in "12345"]
     assert stored(*rows, flags=0)
     assert stored(container(*[text("x" * 100)] * 38), text("x" * 200))
+    assert stored(collapsible(*[text()] * 39, label="x" * 100, description="x" * 100))
     assert stored(row(select(options=options(*map(str, range(25))), max_values=25)))
     assert stored(row(button(label=None, emoji={"name": "🇦"}), button("c", emoji={"name": "⚠"})))
 
@@ -197,6 +224,7 @@ RADIO: Json = {"type": 21, "custom_id": "r", "options": options("a", "b")}
 BOXES: Json = {"type": 22, "custom_id": "g", "options": options("a", "b")}
 BOX: Json = {"type": 23, "custom_id": "c"}
 UPLOAD: Json = {"type": 19, "custom_id": "f"}
+COLOR: Json = {"type": 28, "custom_id": "k"}
 
 
 @pytest.mark.parametrize(
@@ -217,6 +245,8 @@ UPLOAD: Json = {"type": 19, "custom_id": "f"}
         ([label(RADIO | {"options": marked("a", "b")})], ".0.component.options"),
         ([label(BOXES | {"min_values": 3})], ".0.component.min_values"),
         ([label(UPLOAD | {"max_values": 11})], ".0.component.max_values"),
+        ([label(COLOR | {"default": 1 << 24})], ".0.component.default"),
+        ([COLOR], ".0.type"),
     ],
 )
 def test_a_wrong_field_of_a_modal_is_named(components: list[Json], path: str) -> None:
@@ -306,6 +336,11 @@ def test_a_submission_has_all_parts_of_the_modal_in_their_order() -> None:
         (UPLOAD, {"values": ["1"]}, "values.0"),
         (select(kind=5), {"values": ["12"]}, "values.0"),
         (BOX, {"custom_id": "other"}, "custom_id"),
+        (BOX, {"value": 2}, "value"),
+        (text_input(), {"value": 2}, "value"),
+        (COLOR, {"value": None}, "value"),
+        (COLOR, {"value": True}, "value"),
+        (COLOR, {"value": "#ffffff"}, "value"),
     ],
 )
 def test_a_wrong_answer_is_named(field: Json, sent: Json, path: str) -> None:
@@ -348,3 +383,43 @@ def test_an_overflow_menu_needs_version_2() -> None:
     assert [*wrong(stored, row(overflow_menu(menu_item())), flags=0).values()] == [
         "UNION_TYPE_CHOICES"
     ]
+
+
+@pytest.mark.parametrize("color", [0, 0xFFFFFF, None])
+def test_a_color_reaches_the_bot_as_an_integer_or_null(color: int | None) -> None:
+    form = opened(label(COLOR | {"default": 0, "required": color is not None}))
+    assert form["components"][0]["component"]["default"] == 0
+    (part,) = submit(form, {"custom_id": "k", "value": color}).data["components"]
+    assert part["component"] == COLOR | {"id": 2, "value": color}
+
+
+@pytest.mark.parametrize("color", [-1, 1 << 24, 0.5])
+def test_a_number_that_is_no_color_is_refused(color: float) -> None:
+    assert wrong(submit, opened(label(COLOR)), {"custom_id": "k", "value": color})
+
+
+def test_a_button_works_inside_a_collapsible() -> None:
+    faq = container(collapsible(row(button("go")), description="Why", expanded=True))
+    components = stored(faq)
+    numbered = collapsible(row(button("go", id=4), id=3), description="Why", expanded=True)
+    assert msgspec.json.decode(components)[0]["components"] == [numbered | {"id": 2}]
+    assert validate_component_input(components, 2, "go", None, OFFERED).data["id"] == 4
+    assert wrong(validate_component_input, disable_components(components), 2, "go", [], OFFERED)
+    assert wrong(stored, faq, interactive=False)
+    assert wrong(stored, faq, row(button("go")))
+    assert wrong(stored, collapsible(row(button())), flags=0)
+    assert [part.text for part in _component_parts(components)] == ["More", "Why", "go"]
+
+
+@pytest.mark.parametrize(
+    ("before", "after"),
+    [
+        (collapsible(text(), row(button("x"), link())), [collapsible(text(), row(link()))]),
+        (container(collapsible(row(button("x")))), []),
+        (collapsible(section(button("x"))), [collapsible(text())]),
+        (section(overflow_menu(menu_item("x"))), [text()]),
+        (section(link()), [section(link())]),
+    ],
+)
+def test_pruning_leaves_nothing_empty(before: Json, after: list[Json]) -> None:
+    assert prune_nodes([before], lambda node: node.get("custom_id") == "x") == after

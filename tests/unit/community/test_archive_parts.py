@@ -17,6 +17,7 @@ from hearth.core.messages.models import Message, MessageFlag
 from hearth.core.messages.polls.models import Poll, PollAnswer
 from tests.support.actions.archive import PAGES
 from tests.support.html_page import HtmlPage
+from tests.support.samples.components import collapsible
 
 SHOWN = {
     "Message": "id author_id content edited_at_ms embeds reference attachments stickers components"
@@ -31,6 +32,8 @@ SHOWN = {
     "EmbedFieldObject": "name value",
     "EmbedMediaObject": "url",
     "Container": "components spoiler",
+    "Collapsible": "items",
+    "CollapsibleItem": "label description components",
     "SectionComponent": "components accessory",
     "TextDisplay": "content",
     "Thumbnail": "media description spoiler",
@@ -55,8 +58,10 @@ OMITTED = {
     "EmbedMediaObject": "proxy_url width height content_type placeholder placeholder_version"
     " description flags",
     "Container": "id accent_color",
+    "CollapsibleItem": "expanded",
+    "Thumbnail": "id size",
     **dict.fromkeys(
-        ("SectionComponent", "TextDisplay", "Thumbnail", "MediaGallery", "FileDisplay"), "id"
+        ("Collapsible", "SectionComponent", "TextDisplay", "MediaGallery", "FileDisplay"), "id"
     ),
 }
 """The fields that reach no page. Some of them decide whether others do."""
@@ -128,6 +133,9 @@ MARKDOWN = INLINE.removeprefix("# ")
 TEXTS = {
     "content": ({"content": PROBE}, MARKDOWN),
     "text display": (components({"content": PROBE}), MARKDOWN),
+    "collapsible label": (components(collapsible(label=PROBE)), PLAIN),
+    "collapsible description": (components(collapsible(label="", description=PROBE)), PLAIN),
+    "collapsible text": (components(collapsible({"content": PROBE}, label="")), MARKDOWN),
     "sticker": ({"stickers": (StickerItem(id=1, name=PROBE, format_type=1),)}, f":{PLAIN}:"),
     "question": (poll(PROBE, PollAnswer("")), f"Poll{EMOJIS}"),
     "answer": (poll("", PollAnswer(PROBE, "🔥")), f"Poll🔥 {EMOJIS}"),

@@ -10,8 +10,8 @@ from hearth.core.bots.components.forms import Components
 from hearth.core.bots.components.serialization import (
     decode_components,
     serialize_components,
-    walk_stored,
 )
+from hearth.core.bots.components.tree import walk_stored
 from hearth.core.bots.components.validation import component_problems
 from hearth.core.community.role_menus.buttons import can_show_buttons, with_buttons, without_buttons
 from hearth.core.community.role_menus.models import MenuOption, RoleMenu

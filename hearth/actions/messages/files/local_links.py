@@ -8,7 +8,8 @@ from msgspec import UNSET
 from hearth.actions.messages.files.assets import local_image_url
 from hearth.actions.messages.files.attachments import can_view_file, find_linked_file
 from hearth.actions.messages.render import try_fetch_message
-from hearth.core.bots.components.forms import MediaGallery, Thumbnail, walk_components
+from hearth.core.bots.components.forms import MediaGallery, Thumbnail
+from hearth.core.bots.components.tree import walk_components
 from hearth.core.guilds.channels import ChannelType
 from hearth.core.guilds.public_access import is_open_to_everyone
 from hearth.core.messages.embeds import EmbedMediaObject, EmbedObject

@@ -1,6 +1,5 @@
 """Components and modals as bots send them. The `type` key selects the Struct."""
 
-from collections.abc import Iterator, Sequence
 from enum import IntEnum
 from typing import Annotated, Any, Literal
 
@@ -51,8 +50,10 @@ class ComponentType(IntEnum):
     RADIO_GROUP = 21
     CHECKBOX_GROUP = 22
     CHECKBOX = 23
+    COLLAPSIBLE = 24
     OVERFLOW_MENU = 25
     MENU_ACTION_ITEM = 26
+    COLOR_PICKER = 28
 
 
 class ButtonStyle(IntEnum):
@@ -72,6 +73,16 @@ class MenuActionItemStyle(IntEnum):
     DEFAULT = 1
     DANGER = 2
     LINK = 3
+
+
+class ThumbnailSize(IntEnum):
+    """Values of a thumbnail's `size`. A responsive one is a size smaller on phones."""
+
+    LARGE_RESPONSIVE = 0
+    LARGE = 1
+    MEDIUM_RESPONSIVE = 2
+    MEDIUM = 3
+    SMALL = 4
 
 
 class Component(Struct, kw_only=True, tag_field="type"):
@@ -238,6 +249,7 @@ class Thumbnail(Component, kw_only=True, tag=11):
     media: UnfurledMedia
     description: AltText | None = None
     spoiler: bool | None = None
+    size: ThumbnailSize | None = None
 
 
 class SectionComponent(Component, kw_only=True, tag=9):
@@ -275,7 +287,26 @@ class Separator(Component, kw_only=True, tag=14):
     divider: bool | None = None
 
 
-ContainerChild = ActionRow | SectionComponent | TextDisplay | MediaGallery | FileDisplay | Separator
+Block = ActionRow | SectionComponent | TextDisplay | MediaGallery | FileDisplay | Separator
+"""Components that fill a line of a message, a container or a collapsible item."""
+
+
+class CollapsibleItem(Struct, kw_only=True):
+    """Components that each reader shows or hides. `label` and `description` are plain text."""
+
+    label: CustomId
+    components: Annotated[list[Block], Meta(min_length=1, max_length=MAX_COMPONENTS)]
+    description: ShortText | None = None
+    expanded: bool | None = None
+
+
+class Collapsible(Component, kw_only=True, tag=24):
+    """Up to ten items that readers expand. The items don't count as components."""
+
+    items: Annotated[list[CollapsibleItem], Meta(min_length=1, max_length=10)]
+
+
+ContainerChild = Block | Collapsible
 
 
 class Container(Component, kw_only=True, tag=17):
@@ -345,10 +376,18 @@ class Checkbox(Component, kw_only=True, tag=23):
     default: bool | None = None
 
 
+class ColorPicker(Component, kw_only=True, tag=28):
+    """A field for a color, as an RGB integer."""
+
+    custom_id: CustomId
+    required: bool | None = None
+    default: Color | None = None
+
+
 ChoiceComponent = SelectMenu | FileUpload | RadioGroup | CheckboxGroup
 """Components that take a number of values."""
 
-Input = TextInput | AnySelect | FileUpload | RadioGroup | CheckboxGroup | Checkbox
+Input = TextInput | AnySelect | FileUpload | RadioGroup | CheckboxGroup | Checkbox | ColorPicker
 
 
 class LabelComponent(Component, kw_only=True, tag=18):
@@ -373,27 +412,6 @@ class Modal(Struct, kw_only=True):
     components: Annotated[
         list[InputRow | LabelComponent | TextDisplay], Meta(min_length=1, max_length=5)
     ]
-
-
-def walk_components(
-    components: Sequence[Component], path: Path = ()
-) -> Iterator[tuple[Path, Component]]:
-    """Yield all components with their paths, parents first."""
-    for index, component in enumerate(components):
-        yield from _walk_one(component, (*path, index))
-
-
-def _walk_one(component: Component, path: Path) -> Iterator[tuple[Path, Component]]:
-    yield path, component
-    if isinstance(component, ActionRow | InputRow | SectionComponent | Container):
-        yield from walk_components(component.components, (*path, "components"))
-    if isinstance(component, SectionComponent):
-        yield from _walk_one(component.accessory, (*path, "accessory"))
-    elif isinstance(component, LabelComponent):
-        yield from _walk_one(component.component, (*path, "component"))
-    elif isinstance(component, OverflowMenu):
-        for index, group in enumerate(component.groups):
-            yield from walk_components(group.components, (*path, "groups", index, "components"))
 
 
 def get_component_type(component: Component) -> ComponentType:

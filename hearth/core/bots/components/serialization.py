@@ -11,14 +11,21 @@ from typing import Any, cast
 import msgspec
 from msgspec import Raw
 
-from hearth.core.bots.components.forms import Component, ComponentType, Modal, Path, walk_components
+from hearth.core.bots.components.forms import Component, ComponentType, Modal, Path
+from hearth.core.bots.components.tree import (
+    Json,
+    is_collapsible_item,
+    walk_components,
+    walk_nodes,
+    walk_stored,
+    walk_with_spoilers,
+)
 from hearth.core.errors import invalid_form
 from hearth.core.messages.embeds import ATTACHMENT_SCHEME, F, refers_to_files, stored_url
 from hearth.core.messages.files.attachments import Attachment, AttachmentObject
 from hearth.core.serialization import encode
+from hearth.core.text.markdown_writer import BOLD, Span, write_line
 from hearth.core.validation import FormProblem
-
-Json = dict[str, Any]
 
 T = ComponentType
 
@@ -72,8 +79,8 @@ def _normalize(components: Sequence[Component]) -> list[Json]:
         item["id"] = item.get("id") or next(free)
         for key, value in _DEFAULTS.get(item["type"], {}).items():
             item.setdefault(key, value)
-        if "items" in item:
-            item["items"] = [_IMAGE_DEFAULTS | item for item in item["items"]]
+        if item["type"] == T.MEDIA_GALLERY:
+            item["items"] = [_IMAGE_DEFAULTS | image for image in item["items"]]
         if "channel_types" in item:
             item["channel_types"] = sorted(set(item["channel_types"]))
         if sku_id := item.pop("sku_id", None):
@@ -103,24 +110,6 @@ def _normalize_emoji(parent: Json) -> None:
         parent["emoji"] = {"name": emoji["name"]}
 
 
-def walk_stored(
-    components: Sequence[Json], path: Path = ("components",)
-) -> Iterator[tuple[Path, Json]]:
-    """Yield all stored components with their paths, parents first."""
-    for index, item in enumerate(components):
-        yield from _walk_one(item, (*path, index))
-
-
-def _walk_one(item: Json, path: Path) -> Iterator[tuple[Path, Json]]:
-    yield path, item
-    yield from walk_stored(item.get("components", ()), (*path, "components"))
-    for key in ("accessory", "component"):
-        if key in item:
-            yield from _walk_one(item[key], (*path, key))
-    for index, group in enumerate(item.get("groups", ())):
-        yield from walk_stored(group["components"], (*path, "groups", index, "components"))
-
-
 def disable_components(components: bytes | None) -> bytes | None:
     """Return stored components with every interactive one disabled."""
     if components is None:
@@ -141,34 +130,49 @@ def extract_component_text(components: bytes | None) -> str:
     )
 
 
-def join_text_displays(components: Sequence[Json]) -> str:
-    """Join the text of components. Text in a spoiler container is wrapped in spoiler markup."""
-    return "\n\n".join(
-        f"||{item['content'].replace('||', '')}||" if top.get("spoiler") else item["content"]
-        for top in components
-        for _, item in walk_stored([top])
-        if "content" in item
-    )
+def join_text_displays(components: Sequence[Json], *, with_labels: bool = False) -> str:
+    """Join the text of components. Text in a spoiler container is wrapped in spoiler markup.
+
+    `with_labels` adds the labels of collapsible items as headings. They mention nobody, so such a
+    text is only for display.
+    """
+    paragraphs: list[str] = []
+    for path, node, is_spoiler in walk_with_spoilers(components):
+        if "content" in node:
+            text = node["content"]
+        elif with_labels and is_collapsible_item(path, node):
+            text = format_label(node["label"])
+        else:
+            continue
+        paragraphs.append(f"||{text.replace('||', '')}||" if is_spoiler else text)
+    return "\n\n".join(filter(None, paragraphs))
+
+
+def format_label(label: str) -> str:
+    """Return the plain label of a collapsible item as a line of bold Markdown."""
+    return write_line([Span(" ".join(label.split()), marks=frozenset({BOLD}))])
 
 
 # Files
 
 
 def _iter_media(components: Sequence[Json]) -> Iterator[tuple[Path, Json, Json]]:
-    """Yield (path, component, media object) for every image and file."""
-    for item_path, component in walk_stored(components):
-        for key in ("media", "file"):
-            if key in component:
-                yield (*item_path, key), component, component[key]
-        for index, item in enumerate(component.get("items", ())):
-            yield (*item_path, "items", index, "media"), component, item["media"]
+    """Yield (path, node, media object) for every image and file."""
+    for path, node in walk_nodes(components):
+        if media := get_media(node):
+            yield (*path, "media" if "media" in node else "file"), node, media
+
+
+def get_media(node: Json) -> Json | None:
+    """Return the media object of a thumbnail, a gallery item or a file."""
+    return node.get("media") or node.get("file")
 
 
 def _link_files(components: Sequence[Json], files: Sequence[Attachment]) -> Iterator[FormProblem]:
     """Replace file names with IDs, and yield an error for each missing file."""
-    for item_path, component, media in _iter_media(components):
+    for item_path, node, media in _iter_media(components):
         url = stored_url(media["url"], files)
-        if not url or (component["type"] == T.FILE and not url.startswith(ATTACHMENT_SCHEME)):
+        if not url or ("file" in node and not url.startswith(ATTACHMENT_SCHEME)):
             text = "The message has no such file. Upload it, and name it as attachment://NAME."
             yield (*item_path, "url"), "UNFURLED_MEDIA_ITEM_REFERENCED_ATTACHMENT_NOT_FOUND", text
         else:
@@ -188,11 +192,11 @@ def components_with_files(components: bytes, files: Sequence[AttachmentObject]) 
     """Return stored components with file URLs and sizes filled in."""
     decoded = decode_components(components)
     by_url = {f"{ATTACHMENT_SCHEME}{file.id}": file for file in files}
-    for _, component, media in _iter_media(decoded):
+    for _, node, media in _iter_media(decoded):
         if (file := by_url.get(media["url"])) is not None:
             media.update(id=file.id, attachment_id=file.id, url=file.url, proxy_url=file.proxy_url)
             for key in ("width", "height", "content_type"):
                 media[key] = getattr(file, key) or None
-            if component["type"] == T.FILE:
-                component.update(name=file.title or file.filename, size=file.size)
+            if "file" in node:
+                node.update(name=file.title or file.filename, size=file.size)
     return Raw(encode(decoded))

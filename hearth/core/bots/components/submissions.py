@@ -18,6 +18,7 @@ from hearth.core.bots.components.forms import (
     ChannelSelect,
     Checkbox,
     ChoiceComponent,
+    ColorPicker,
     CustomId,
     EntitySelect,
     FileUpload,
@@ -30,10 +31,12 @@ from hearth.core.bots.components.forms import (
     get_component_type,
     value_range,
 )
-from hearth.core.bots.components.serialization import Json, decode_components, walk_stored
+from hearth.core.bots.components.serialization import decode_components
+from hearth.core.bots.components.tree import Json, walk_stored
 from hearth.core.bots.components.validation import REQUIRED
 from hearth.core.bots.file_types import file_type_problem
 from hearth.core.errors import invalid_form
+from hearth.core.guilds.roles import Color
 from hearth.core.messages.files.attachments import Attachment
 from hearth.core.validation import FormProblem
 
@@ -44,10 +47,10 @@ _Interactive = Button | MenuActionItem | AnySelect
 
 
 class SubmittedInput(Struct, kw_only=True):
-    """An input of a submitted modal. Texts, radio groups and checkboxes have one `value`."""
+    """An input of a submitted modal. Texts, colors, radio groups and checkboxes have a `value`."""
 
     custom_id: CustomId
-    value: Annotated[str, Meta(max_length=MAX_TEXT_LENGTH)] | bool | None = None
+    value: Annotated[str, Meta(max_length=MAX_TEXT_LENGTH)] | bool | Color | None = None
     values: Values | None = None
 
 
@@ -178,14 +181,21 @@ def _validate_input(
     path: Path,
 ) -> Iterator[FormProblem]:
     """Write one input's value to `output`, and yield its validation errors."""
-    single = isinstance(field, Checkbox | TextInput | RadioGroup)
+    single = isinstance(field, Checkbox | ColorPicker | TextInput | RadioGroup)
     path = (*path, "value" if single else "values")
     if isinstance(field, Checkbox):
         output["value"] = sent.value is True
-        if isinstance(sent.value, str):
+        if not isinstance(sent.value, bool | None):
             yield path, "BOOLEAN_TYPE_CONVERT", "Must be either true or false."
         return
-    if isinstance(sent.value, bool):
+    if isinstance(field, ColorPicker):
+        output["value"] = sent.value
+        if isinstance(sent.value, str | bool):
+            yield path, "NUMBER_TYPE_COERCE", f'Value "{str(sent.value)[:100]}" is not int.'
+        elif sent.value is None and field.required is not False:
+            yield path, *REQUIRED
+        return
+    if isinstance(sent.value, int):
         yield path, "STRING_TYPE_CONVERT", f'Could not interpret "{sent.value}" as string.'
         return
     text = sent.value or ""

@@ -33,8 +33,8 @@ from hearth.core.bots.components.forms import (
     Thumbnail,
     get_custom_id,
     value_range,
-    walk_components,
 )
+from hearth.core.bots.components.tree import walk_components
 from hearth.core.messages.embeds import IMAGE_SCHEMES, LINK_SCHEMES, url_problem
 from hearth.core.text.emoji import normalize_emoji
 from hearth.core.validation import FormProblem

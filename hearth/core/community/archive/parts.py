@@ -9,7 +9,8 @@ from urllib.parse import quote
 
 from msgspec.structs import replace
 
-from hearth.core.bots.components.serialization import Json, decode_components, walk_stored
+from hearth.core.bots.components.serialization import decode_components, get_media
+from hearth.core.bots.components.tree import Json, is_collapsible_item, walk_with_spoilers
 from hearth.core.community.archive.views import ArchivePart
 from hearth.core.messages.embeds import (
     ATTACHMENT_SCHEME,
@@ -32,11 +33,7 @@ def own_parts(message: Message) -> list[ArchivePart]:
     """Return what the author wrote, starting with the content. A forward has nothing of theirs."""
     if message.forward:
         return [ArchivePart("markdown", "")]
-    parts = [
-        ArchivePart("markdown", component["content"], is_spoiler=is_spoiler)
-        for component, is_spoiler in _walk_components(message)
-        if "content" in component
-    ]
+    parts = list(_component_parts(message))
     parts += [ArchivePart("plain", f":{sticker.name}:") for sticker in message.stickers]
     if poll := message.poll:
         parts.append(ArchivePart("question", poll.question))
@@ -54,13 +51,12 @@ def own_files(message: Message) -> list[Attachment]:
     media = (item for e in _own_embeds(message) for item in (e.image, e.thumbnail, e.video) if item)
     shown = {item.url for item in media}
     spoilers, descriptions = set[str](), dict[str, str]()
-    for component, is_spoiler in _walk_components(message):
-        for item in (component, *component.get("items", ())):
-            if source := item.get("media") or item.get("file"):
-                if is_spoiler or item.get("spoiler"):
-                    spoilers.add(source["url"])
-                if item.get("description"):
-                    descriptions[source["url"]] = item["description"]
+    for _, node, is_spoiler in walk_with_spoilers(_decode_components(message)):
+        if source := get_media(node):
+            if is_spoiler or node.get("spoiler"):
+                spoilers.add(source["url"])
+            if node.get("description"):
+                descriptions[source["url"]] = node["description"]
     files: list[Attachment] = []
     for file in visible_files(message):
         url, name = f"{ATTACHMENT_SCHEME}{file.id}", file.filename
@@ -109,11 +105,18 @@ def _embed_parts(embed: EmbedObject) -> Iterator[ArchivePart]:
         yield ArchivePart("plain", embed.url, url=embed.url)
 
 
-def _walk_components(message: Message) -> Iterator[tuple[Json, bool]]:
-    """Yield each component, and whether a spoiler covers it. Containers are never nested."""
-    for top in decode_components(message.components) if message.components else ():
-        for _, component in walk_stored([top]):
-            yield component, bool(top.get("spoiler"))
+def _component_parts(message: Message) -> Iterator[ArchivePart]:
+    """Yield the texts of a layout. A page shows all items of a collapsible expanded."""
+    for path, node, is_spoiler in walk_with_spoilers(_decode_components(message)):
+        if "content" in node:
+            yield ArchivePart("markdown", node["content"], is_spoiler=is_spoiler)
+        elif is_collapsible_item(path, node):
+            yield ArchivePart("plain", node["label"], is_spoiler=is_spoiler)
+            yield ArchivePart("plain", node.get("description", ""), is_spoiler=is_spoiler)
+
+
+def _decode_components(message: Message) -> list[Json]:
+    return decode_components(message.components) if message.components else []
 
 
 def _label_answer(answer: PollAnswer) -> str:

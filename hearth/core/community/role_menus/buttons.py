@@ -1,16 +1,15 @@
 """Adds a role menu's buttons to a message's components, and removes them."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping
 from itertools import count
 
 from hearth.core.batches import batched
 from hearth.core.bots.components.forms import MAX_COMPONENTS, ButtonStyle, ComponentType
 from hearth.core.bots.components.serialization import (
-    Json,
     decode_components,
     disable_components,
-    walk_stored,
 )
+from hearth.core.bots.components.tree import Json, prune_nodes, walk_stored
 from hearth.core.bots.components.validation import MAX_ROWS
 from hearth.core.community.role_menus.models import MAX_LABEL_LENGTH, MenuOption, RoleMenu
 from hearth.core.guilds.roles import Role
@@ -38,7 +37,7 @@ def with_buttons(message: Message, menu: RoleMenu, roles: Mapping[int, Role]) ->
 
     They replace the controls that are disabled, as those of an imported message are.
     """
-    kept = _without(_decode(message), lambda item: _is_role_menu_button(item) or _is_dead(item))
+    kept = prune_nodes(_decode(message), lambda item: _is_role_menu_button(item) or _is_dead(item))
     ids = count(max((item["id"] for _, item in walk_stored(kept)), default=0) + 1)
     for options in batched(menu.options, BUTTONS_PER_ROW):
         row: Json = {"type": int(ComponentType.ACTION_ROW), "id": next(ids)}
@@ -52,7 +51,7 @@ def with_buttons(message: Message, menu: RoleMenu, roles: Mapping[int, Role]) ->
 def without_buttons(message: Message) -> bytes | None:
     """Return a message's components without those of a menu."""
     before = _decode(message)
-    kept = _without(before, _is_role_menu_button)
+    kept = prune_nodes(before, _is_role_menu_button)
     if kept == before:
         return message.components
     if kept:
@@ -109,15 +108,3 @@ def _is_dead(item: Json) -> bool:
 def _live_ids(message: Message) -> set[str]:
     items = (item for _, item in walk_stored(_decode(message)))
     return {item["custom_id"] for item in items if "custom_id" in item and not _is_dead(item)}
-
-
-def _without(components: Sequence[Json], is_removed: Callable[[Json], bool]) -> list[Json]:
-    """Remove some components, and the rows and containers that this leaves empty."""
-    kept: list[Json] = []
-    for item in components:
-        if "components" not in item:
-            if not is_removed(item):
-                kept.append(item)
-        elif children := _without(item["components"], is_removed):
-            kept.append(item | {"components": children})
-    return kept

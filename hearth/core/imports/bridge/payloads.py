@@ -13,6 +13,7 @@ from hearth.core.messages.models import Message, MessageFlag
 from hearth.core.messages.polls.models import Poll
 from hearth.core.messages.previews.embeds import uploaded_files
 from hearth.core.text.markdown_writer import escape
+from hearth.core.text.message_parts import display_text
 from hearth.core.text.unicode import truncate
 
 MAX_CONTENT_LENGTH, MAX_NAME_LENGTH = 2000, 80
@@ -107,7 +108,7 @@ def translate_text(message: Message, mentions: Mapping[str, str], emojis: Contai
         return ""
     text = _EMOJI.sub(
         lambda found: found[1] if found[1] and int(found[2]) not in emojis else found[0],
-        replace_mentions(message.text, mentions),
+        replace_mentions(display_text(message), mentions),
     )
     stickers = (escape(f"[{sticker.name}]") for sticker in message.stickers)
     return add_poll(" ".join([text, *stickers]).strip(), message.poll)

@@ -4,7 +4,8 @@ from collections.abc import Container, Sequence
 
 from msgspec.structs import replace
 
-from hearth.core.bots.components.serialization import Json, decode_components
+from hearth.core.bots.components.serialization import decode_components, get_media
+from hearth.core.bots.components.tree import Json, prune_nodes
 from hearth.core.ids import first_id
 from hearth.core.messages.embeds import ATTACHMENT_SCHEME, decode_embeds, embedded_files
 from hearth.core.messages.files.attachments import Attachment
@@ -25,7 +26,8 @@ def expired_files(message: Message, cutoff: int) -> list[Attachment]:
 def without_files(message: Message, files: Sequence[Attachment]) -> Message:
     """Return a message without these files, and the previews and components that show them."""
     urls = {f"{ATTACHMENT_SCHEME}{file.id}" for file in files}
-    components = _prune(decode_components(message.components or b"[]"), urls)
+    stored = decode_components(message.components or b"[]")
+    components = prune_nodes(stored, lambda node: _shows(node, urls))
     embeds = [
         embed
         for embed in decode_embeds(message.embeds or b"[]")
@@ -43,18 +45,6 @@ def without_files(message: Message, files: Sequence[Attachment]) -> Message:
     return replace(after, content=EXPIRED_TEXT, flags=after.flags & ~MessageFlag.IS_COMPONENTS_V2)
 
 
-def _prune(components: Sequence[Json], urls: Container[str]) -> list[Json]:
-    kept: list[Json] = []
-    for component in components:
-        children = {
-            key: _prune(component[key], urls) for key in ("components", "items") if key in component
-        }
-        if _shows(component.get("accessory", {}), urls):
-            kept += children["components"]  # A section needs its accessory, but its text stays.
-        elif not _shows(component, urls) and all(children.values()):
-            kept.append(component | children)
-    return kept
-
-
-def _shows(component: Json, urls: Container[str]) -> bool:
-    return any(component[key]["url"] in urls for key in ("media", "file") if key in component)
+def _shows(node: Json, urls: Container[str]) -> bool:
+    media = get_media(node)
+    return media is not None and media["url"] in urls

@@ -200,6 +200,12 @@ export type ClaimRequestObject = { author: AuthorObject; user: UserObject; note:
 
 export type ClientSecretObject = { secret: string };
 
+export type Collapsible = { id?: number | null; items: Array<CollapsibleItem>; type: 24 };
+
+export type CollapsibleItem = { label: string; components: Array<ActionRow | SectionComponent | TextDisplay | MediaGallery | FileDisplay | Separator>; description?: string | null; expanded?: boolean | null };
+
+export type ColorPicker = { id?: number | null; custom_id: string; required?: boolean | null; default?: number | null; type: 28 };
+
 export type CommandCreate = { name: string; name_localizations?: { [key: string]: string | null } | null; description?: string | null; description_localizations?: { [key: string]: string | null } | null; options?: Array<TopOptionForm> | null; default_member_permissions?: string | number | null; default_permission?: boolean | null; dm_permission?: boolean | null; contexts?: Array<0 | 1 | 2> | null; integration_types?: Array<0 | 1> | null; nsfw?: boolean | null; type?: 1 | 2 | 3 | null };
 
 export type CommandData = { id: string | number; version: string | number; name?: string | null; type?: 1 | 2 | 3 | null; options?: Array<OptionInput> | null; target_id?: string | number | null; attachments?: Array<AttachmentRequest> | null };
@@ -234,7 +240,7 @@ export type ConsoleProofForm = { password?: string | null; code?: string | null 
 
 export type ConsoleResponse = { value: unknown };
 
-export type Container = { id?: number | null; components: Array<ActionRow | SectionComponent | TextDisplay | MediaGallery | FileDisplay | Separator>; accent_color?: number | null; spoiler?: boolean | null; type: 17 };
+export type Container = { id?: number | null; components: Array<ActionRow | SectionComponent | TextDisplay | MediaGallery | FileDisplay | Separator | Collapsible>; accent_color?: number | null; spoiler?: boolean | null; type: 17 };
 
 export type ContentLimits = { message_length: number; emojis: number; stickers: number; sounds: number };
 
@@ -526,7 +532,7 @@ export type KeyObject = { kid: string; n: string; e: string; kty: string; use: s
 
 export type KeysObject = { keys: Array<KeyObject> };
 
-export type LabelComponent = { id?: number | null; label: string; component: TextInput | StringSelect | UserSelect | RoleSelect | MentionableSelect | ChannelSelect | FileUpload | RadioGroup | CheckboxGroup | Checkbox; description?: string | null; type: 18 };
+export type LabelComponent = { id?: number | null; label: string; component: TextInput | StringSelect | UserSelect | RoleSelect | MentionableSelect | ChannelSelect | FileUpload | RadioGroup | CheckboxGroup | Checkbox | ColorPicker; description?: string | null; type: 18 };
 
 export type ListedFollowerObject = { webhook_id: string; guild: SourceGuildObject; user: UserObject; paused: boolean };
 
@@ -596,9 +602,9 @@ export type MessageCallback = { data?: WebhookExecute | null; type: 4 };
 
 export type MessageCount = { count: number; capped: boolean };
 
-export type MessageCreateForm = { content?: string | null; embeds?: Array<Embed> | null; allowed_mentions?: AllowedMentions | null; flags?: string | number | null; attachments?: Array<AttachmentRequest> | null; components?: Array<ActionRow | SectionComponent | TextDisplay | MediaGallery | FileDisplay | Separator | Container> | null; sticker_ids?: Array<string | number> | null; poll?: PollCreate | null; nonce?: string | number | null; enforce_nonce?: boolean | null; tts?: boolean | null; message_reference?: ReferenceRequest | null; shared_client_theme?: unknown; last_read_id?: string | number | null; archive_consent?: boolean; bridge_consent?: boolean; first_attempt_ms?: number | null; written_after_id?: string | number | null };
+export type MessageCreateForm = { content?: string | null; embeds?: Array<Embed> | null; allowed_mentions?: AllowedMentions | null; flags?: string | number | null; attachments?: Array<AttachmentRequest> | null; components?: Array<ActionRow | SectionComponent | TextDisplay | MediaGallery | FileDisplay | Separator | Collapsible | Container> | null; sticker_ids?: Array<string | number> | null; poll?: PollCreate | null; nonce?: string | number | null; enforce_nonce?: boolean | null; tts?: boolean | null; message_reference?: ReferenceRequest | null; shared_client_theme?: unknown; last_read_id?: string | number | null; archive_consent?: boolean; bridge_consent?: boolean; first_attempt_ms?: number | null; written_after_id?: string | number | null };
 
-export type MessageEdit = { content?: string | null; embeds?: Array<Embed> | null; allowed_mentions?: AllowedMentions | null; flags?: string | number | null; attachments?: Array<AttachmentRequest> | null; components?: Array<ActionRow | SectionComponent | TextDisplay | MediaGallery | FileDisplay | Separator | Container> | null; sticker_ids?: Array<string | number> | null; archive_consent?: boolean };
+export type MessageEdit = { content?: string | null; embeds?: Array<Embed> | null; allowed_mentions?: AllowedMentions | null; flags?: string | number | null; attachments?: Array<AttachmentRequest> | null; components?: Array<ActionRow | SectionComponent | TextDisplay | MediaGallery | FileDisplay | Separator | Collapsible | Container> | null; sticker_ids?: Array<string | number> | null; archive_consent?: boolean };
 
 export type MessageInteractionObject = { id: string; type: number; name: string; user: UserObject };
 
@@ -1078,7 +1084,7 @@ export type SubcommandForm = { type: 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11
 
 export type SubcommandInput = { type: number; name: string; value?: string | number | boolean | null; focused?: boolean; options?: Array<ValueInput> | null };
 
-export type SubmittedInput = { custom_id: string; value?: string | boolean | null; values?: Array<string | number> | null };
+export type SubmittedInput = { custom_id: string; value?: string | boolean | number | null; values?: Array<string | number> | null };
 
 export type SubmittedPart = { type: 1 | 10 | 18; component?: SubmittedInput | null; components?: Array<SubmittedInput> | null };
 
@@ -1126,7 +1132,7 @@ export type ThreadOrPostBody = { name: string; auto_archive_duration?: 60 | 1440
 
 export type ThreadsObject = { threads: Array<ThreadObject>; members: Array<ThreadMemberObject>; has_more: boolean };
 
-export type Thumbnail = { id?: number | null; media: UnfurledMedia; description?: string | null; spoiler?: boolean | null; type: 11 };
+export type Thumbnail = { id?: number | null; media: UnfurledMedia; description?: string | null; spoiler?: boolean | null; size?: 0 | 1 | 2 | 3 | 4 | null; type: 11 };
 
 export type TokenForm = { client_id?: string; client_secret?: string; grant_type?: string; code?: string; redirect_uri?: string; code_verifier?: string; refresh_token?: string; scope?: string };
 
@@ -1228,9 +1234,9 @@ export type WebhookCleanupObject = { deleted: number };
 
 export type WebhookCreate = { name: string; avatar?: string | null };
 
-export type WebhookEdit = { content?: string | null; embeds?: Array<Embed> | null; allowed_mentions?: AllowedMentions | null; flags?: string | number | null; attachments?: Array<AttachmentRequest> | null; components?: Array<ActionRow | SectionComponent | TextDisplay | MediaGallery | FileDisplay | Separator | Container> | null; sticker_ids?: Array<string | number> | null; poll?: PollCreate | null };
+export type WebhookEdit = { content?: string | null; embeds?: Array<Embed> | null; allowed_mentions?: AllowedMentions | null; flags?: string | number | null; attachments?: Array<AttachmentRequest> | null; components?: Array<ActionRow | SectionComponent | TextDisplay | MediaGallery | FileDisplay | Separator | Collapsible | Container> | null; sticker_ids?: Array<string | number> | null; poll?: PollCreate | null };
 
-export type WebhookExecute = { content?: string | null; embeds?: Array<Embed> | null; allowed_mentions?: AllowedMentions | null; flags?: string | number | null; attachments?: Array<AttachmentRequest> | null; components?: Array<ActionRow | SectionComponent | TextDisplay | MediaGallery | FileDisplay | Separator | Container> | null; sticker_ids?: Array<string | number> | null; poll?: PollCreate | null; username?: string | null; avatar_url?: string | null; tts?: boolean | null; thread_name?: string | null; applied_tags?: Array<string | number> | null };
+export type WebhookExecute = { content?: string | null; embeds?: Array<Embed> | null; allowed_mentions?: AllowedMentions | null; flags?: string | number | null; attachments?: Array<AttachmentRequest> | null; components?: Array<ActionRow | SectionComponent | TextDisplay | MediaGallery | FileDisplay | Separator | Collapsible | Container> | null; sticker_ids?: Array<string | number> | null; poll?: PollCreate | null; username?: string | null; avatar_url?: string | null; tts?: boolean | null; thread_name?: string | null; applied_tags?: Array<string | number> | null };
 
 export type WebhookObject = { id: string; type: number; guild_id: string; channel_id: string; name: string; avatar: string | null; application_id: string | null; user?: UserObject; token?: string; url?: string; last_used_at?: string | null; paused?: boolean; source_guild?: SourceGuildObject; source_channel?: SourceChannelObject; feed?: boolean };
 
