@@ -6,7 +6,7 @@ environment() {
     python -m venv --without-pip . && python -m pip --python bin/python install -q --no-compile "$@"
 }
 
-red() { environment pip Red-DiscordBot==3.5.24; }
+red() { environment pip Red-DiscordBot==3.5.26; }
 
 pycord() { environment py-cord==2.8.1; }
 
@@ -21,7 +21,7 @@ template() {
     npm pack create-discord-bot@1.0.0 &&
         tar -x -z -f create-discord-bot-1.0.0.tgz --strip-components 3 package/template/JavaScript/src &&
         echo '{"type": "module"}' >package.json &&
-        npm install discord.js@14.28.1 @discordjs/core@2 zod@3
+        npm install discord.js@14.29.0 @discordjs/core@2 zod@3
 }
 
 discordgo() {
@@ -45,9 +45,9 @@ pingpong() {
         go build -ldflags=-w -o pingpong .
 }
 
-provide examples/red-3.5.24 red
+provide examples/red-3.5.26 red
 provide examples/hikari-2.7.0 hikari
-provide examples/create-discord-bot-1.0.0 template
+provide examples/create-discord-bot-1.0.0-14.29.0 template
 provide examples/py-cord-2.8.1 pycord
 provide examples/discordgo-0.29.0 discordgo
 provide examples/pingpong-0.29.0 pingpong

@@ -7,7 +7,7 @@ from tests.support.conformance.sandbox import BotSandbox, require_installed
 
 
 async def test_the_project_template(stage: BotSandbox) -> None:
-    template = require_installed("create-discord-bot-1.0.0")
+    template = require_installed("create-discord-bot-1.0.0-14.29.0")
     shutil.copytree(template / "src", stage.folder / "src")
     shutil.copy(template / "package.json", stage.folder)
     (stage.folder / "node_modules").symlink_to(template / "node_modules")

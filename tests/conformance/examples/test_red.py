@@ -66,7 +66,7 @@ async def use_everything(stage: BotSandbox, number: int) -> None:
 
 async def start_red(stage: BotSandbox) -> Program:
     """Start Red, and load its commands."""
-    programs = require_installed("red-3.5.24") / "bin"
+    programs = require_installed("red-3.5.26") / "bin"
     instance = "--no-prompt", "--instance-name", "red", "--data-path", stage.folder / "data"
     await stage.start(programs / "redbot-setup", *instance).ends()
     red = stage.relayed(

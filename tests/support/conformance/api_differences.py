@@ -3,6 +3,9 @@
 `test_api_types.py` derives everything else from the source, and COMPATIBILITY.md prints the list.
 """
 
+CHANGE_LOG_READ_UNTIL = "December 23, 2026"
+"""The date of the newest entry in Discord's change log that this list accounts for."""
+
 BUILT_BY_HAND = {
     "actions/bots/interactions/create.py": """
         APIBaseInteraction API*InteractionData APIModalSubmission""",
@@ -25,9 +28,10 @@ BUILT_BY_HAND = {
 
 NOT_SUPPORTED = {
     "Channels have no spoiler gate, so this flag is refused.": "ChannelFlags.IsSpoilerChannel",
-    "Hidden channels are omitted, not obfuscated.": "ChannelFlags.ChannelObfuscated",
-    "Authorization responses have no `iss`, because libraries would expect Discord's. There is no "
-    "implicit grant.": "RESTOAuth2ImplicitAuthorizationURLFragmentResult.*",
+    "Hidden channels are omitted, not obfuscated (November 16, 2026).": """
+        ChannelFlags.ChannelObfuscated""",
+    "Authorization responses have no `iss` (October 14, 2026), because libraries would expect "
+    "Discord's. There is no implicit grant.": "RESTOAuth2ImplicitAuthorizationURLFragmentResult.*",
     "There are no application identities, linked roles or connections.": """
         APIApplicationIdentity* REST*ApplicationIdentit* *identities/* APIConnection.*
         APIApplicationRoleConnection* RESTPut*RoleConnection*""",
@@ -69,21 +73,27 @@ NOT_SUPPORTED = {
         APIAttachment.ephemeral APIBaseMessageNoChannel.mention_channels
         APIBaseMessageNoChannel.position APIBaseMessageNoChannel.resolved APIEmbed.flags
         APIPartialGuild.welcome_screen APIUnfurledMediaItem.loading_state *.icon_hash
-        APIBaseMessageNoChannel.actor GUILD_SOUNDBOARD_SOUNDS_UPDATE""",
+        GUILD_SOUNDBOARD_SOUNDS_UPDATE""",
+    "A bot's join message doesn't name who added it (November 30, 2026).": """
+        APIBaseMessageNoChannel.actor""",
+    "There is no device flow, which Discord's Social SDK uses on consoles (March 17, 2025).": """
+        POST:/oauth2/device/authorize RESTPostOAuth2Device*""",
     "There are no lobbies.": "APILobby* REST*Lobby*",
-    "Discord has not released these yet.": """
-        APICollapsibleItem.* APIColorPickerComponent.* ComponentType.Collapsible
-        ComponentType.ColorPicker APIThumbnailComponent.size""",
-    "Link previews have no audio player or components.": "APIEmbed.audio APIEmbed.components",
-    "Media isn't scanned.": "APIUnfurledMediaItem.content_scan_metadata",
-    "A move is logged as an update of each channel or role, with its positions.": """
+    "Link previews have no components (October 5, 2026) or audio player (November 23, 2026).": """
+        APIEmbed.components APIEmbed.audio""",
+    "Media isn't scanned (October 28, 2026).": "APIUnfurledMediaItem.content_scan_metadata",
+    "A move is logged as an update of each channel or role, with its positions "
+    "(October 29, 2026).": """
         AuditLogEvent.ChannelPositionUpdate AuditLogEvent.RolePositionUpdate""",
     "These changes are logged as updates of the onboarding or of the guide.": """
         AuditLogEvent.OnboardingPrompt* AuditLogEvent.OnboardingCreate
         AuditLogEvent.HomeSettingsCreate""",
     "Applications are always installed in a guild.": "RESTOAuth2*Query.integration_type",
 }
-"""Fields, enum values, events and routes that Hearth lacks, by reason."""
+"""Fields, enum values, events and routes that Hearth lacks, by reason.
+
+A recent feature has the date of its release, and an unreleased one the date of that check.
+"""
 
 SUPPORTED_ELSEWHERE = {
     "Activities are passed on as they arrive.": "GatewayActivity*",

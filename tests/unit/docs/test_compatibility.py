@@ -16,7 +16,7 @@ from hearth.core.errors import FEATURE_DISABLED
 from hearth.core.operations import OPERATIONS, UNSUPPORTED
 from hearth.core.unsupported_params import UNSUPPORTED_PARAMS
 from tests.conformance.facts import FACTS
-from tests.support.conformance.api_differences import NOT_SUPPORTED
+from tests.support.conformance.api_differences import CHANGE_LOG_READ_UNTIL, NOT_SUPPORTED
 from tests.support.integration.role_matrix import REST
 from tests.support.paths import ROOT
 from tests.support.setting_effects import inert_section
@@ -55,7 +55,8 @@ types. Fuzzing causes no server errors. |
 
 ## Differences from Discord
 
-These differences are intentional:
+This page follows Discord's change log up to its entry of {read_until}. A date in parentheses
+is that of a feature's release. These differences are intentional:
 
 - `discriminator` is always `"0"`, because usernames are unique.
 - Deleting a message also empties its forwards and poll result, with a `MESSAGE_UPDATE`.
@@ -73,6 +74,9 @@ for its own messages and those that it received live.
 - Messages in gateway events have `channel_type` only in DMs.
 - Setting an attachment's `is_spoiler` also adds or removes the `SPOILER_` prefix of its filename.
 - A malformed `file_types` list is ignored instead of rejected.
+- Overflow menus can have more than 8 items, and labels of 100 characters (December 17, 2026).
+- An application that has a client secret must send it, even with PKCE (December 22, 2026).
+- Applications have no age-restricted labels (December 10, 2026). Their commands can be `nsfw`.
 - Code 20024 means that registration is closed. Bots never receive it.
 - [Unsupported parameters](#unsupported-parameters) are rejected with code 40006.
 
@@ -135,7 +139,10 @@ def table(kind: str) -> str:
 
 def page() -> str:
     """Return the whole page."""
-    parts = [INTRODUCTION.format(total=len(DISCORD), **versions()), summary()]
+    parts = [
+        INTRODUCTION.format(total=len(DISCORD), read_until=CHANGE_LOG_READ_UNTIL, **versions()),
+        summary(),
+    ]
     missing = sorted(
         name
         for name, facts in DISCORD.items()
