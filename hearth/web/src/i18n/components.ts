@@ -31,9 +31,11 @@ export const components = texts("components", {
     addFiles: { one: "Choose a file", other: "Choose up to {count} files" },
     removeFile: "Remove {name}",
     clear: "Clear selection",
+    pickColor: "Choose a color for {label}",
   },
   fault: {
     required: "This field is required.",
+    color: "Enter a hex color, such as #3f9d7a.",
     short: { one: "Use at least {count} character.", other: "Use at least {count} characters." },
     long: { one: "Use at most {count} character.", other: "Use at most {count} characters." },
     few: "Choose at least {count}.",

@@ -1,5 +1,6 @@
 // Components of messages and modals: buttons, selects, layout and inputs. The key `type` tells them apart.
 import type { Id, Message } from "../api/types.ts";
+import { escapeMarkdown } from "../messages/markup/escape.ts";
 
 export interface ComponentEmoji {
   id?: Id;
@@ -75,14 +76,17 @@ export interface MediaItem {
 }
 
 export type Text = { type: 10; content: string };
-export type Thumbnail = MediaItem & { type: 11 };
+/** `size` is 1 for large, 3 for medium and 4 for small. 0 and 2 are large and medium, but a size smaller on phones. */
+export type Thumbnail = MediaItem & { type: 11; size?: number };
 export type Row = { type: 1; components: (Button | OverflowMenu | Select)[] };
 export type Section = { type: 9; components: Text[]; accessory: Button | OverflowMenu | Thumbnail };
 export type Gallery = { type: 12; items: MediaItem[] };
 export type FileDisplay = { type: 13; file: Media; name: string; size: number; spoiler: boolean };
 export type Separator = { type: 14; spacing: number; divider: boolean };
 export type Container = { type: 17; components: Component[]; accent_color: number | null; spoiler: boolean };
-export type Component = Row | Button | OverflowMenu | Select | Section | Text | Thumbnail | Gallery | FileDisplay | Separator | Container;
+export type CollapsibleItem = { label: string; description?: string; expanded?: boolean; components: Component[] };
+export type Collapsible = { type: 24; items: CollapsibleItem[] };
+export type Component = Row | Button | OverflowMenu | Select | Section | Text | Thumbnail | Gallery | FileDisplay | Separator | Container | Collapsible;
 
 export interface TextInput {
   type: 4;
@@ -101,15 +105,44 @@ export type FileUpload = Choosing & { type: 19; file_types?: string[] };
 /** A radio group (21) or a checkbox group (22). */
 export type Group = Choosing & { type: 21 | 22; options: Option[] };
 export type Checkbox = { type: 23; custom_id: string; default?: boolean };
-export type Input = TextInput | Select | FileUpload | Group | Checkbox;
+export type ColorPicker = { type: 28; custom_id: string; required?: boolean; default?: number };
+export type Input = TextInput | Select | FileUpload | Group | Checkbox | ColorPicker;
 export type ModalPart = Text | { type: 1; components: [TextInput] } | { type: 18; label: string; description?: string; component: Input };
 
-/** Return the content of a message, or the texts of the components that stand in its place. */
-export const textOf = (message: Message): string => message.content || texts(message.components ?? [], false).join("\n\n");
+/** Return the components inside a component. Nothing else knows how they nest. */
+function childrenOf(one: Component): Component[] {
+  if (one.type === 9) return [...one.components, one.accessory];
+  if (one.type === 24) return one.items.flatMap((item) => item.components);
+  return one.type === 1 || one.type === 17 ? one.components : [];
+}
 
-function texts(components: Component[], hidden: boolean): string[] {
-  return components.flatMap((one) => {
-    if (one.type === 10) return hidden ? `||${one.content.replaceAll("||", "")}||` : one.content;
-    return one.type === 9 || one.type === 17 ? texts(one.components, hidden || (one.type === 17 && one.spoiler)) : [];
+/** Return all components, parents first. */
+export const flatten = (components: Component[]): Component[] => components.flatMap((one) => [one, ...flatten(childrenOf(one))]);
+
+/** Containers are never nested, so only the outermost component can cover others. */
+const isCover = (top: Component) => top.type === 17 && top.spoiler;
+
+/** Return the thumbnails and the items of galleries. One in a spoiler container is a spoiler. */
+export function mediaItemsOf(components: Component[]): MediaItem[] {
+  return components.flatMap((top) => {
+    const items = flatten([top]).flatMap((one) => (one.type === 11 ? [one] : one.type === 12 ? one.items : []));
+    return isCover(top) ? items.map((item) => ({ ...item, spoiler: true })) : items;
   });
+}
+
+/** Return the content of a message, or the texts of the components that stand in its place. */
+export function textOf(message: Message): string {
+  const hide = (text: string) => `||${text.replaceAll("||", "")}||`;
+  return message.content || (message.components ?? []).flatMap((top) => (isCover(top) ? texts(top).map(hide) : texts(top))).join("\n\n");
+}
+
+function texts(one: Component): string[] {
+  if (one.type === 10) return [one.content];
+  if (one.type === 24) return one.items.flatMap((item) => [...heading(item.label), ...item.components.flatMap(texts)]);
+  return childrenOf(one).flatMap(texts);
+}
+
+function heading(label: string): string[] {
+  const line = label.replaceAll(/\s+/g, " ").trim();
+  return line ? [`**${escapeMarkdown(line)}**`] : [];
 }

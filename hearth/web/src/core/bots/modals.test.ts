@@ -1,6 +1,6 @@
 // Answers to modals, and the texts of components.
 import { expect, test } from "vitest";
-import { type Component, type Group, type ModalPart, type TextInput, textOf } from "./components.ts";
+import { type ColorPicker, type Component, type Group, type ModalPart, type TextInput, textOf } from "./components.ts";
 import type { Modal } from "./interactions.ts";
 import { faultOf, firstAnswer, shapeOf, submission } from "./modals.ts";
 import type { Message } from "../api/types.ts";
@@ -44,4 +44,21 @@ test("the text of a hidden container stays a spoiler", () => {
     { type: 17, accent_color: null, spoiler: true, components: [{ type: 10, content: "all ||is|| well" }] },
   ];
   expect(textOf({ content: "", components } as Message)).toBe("The end:\n\n||all is well||");
+});
+
+test("the label of a collapsible item is a literal heading", () => {
+  const faq: Component = { type: 24, items: [{ label: "Is 2*3\nsix? ", components: [{ type: 10, content: "Yes" }] }] };
+  const textIn = (top: Component) => textOf({ content: "", components: [top] } as Message);
+  expect(textIn(faq)).toBe("**Is 2\\*3 six?**\n\nYes");
+  expect(textIn({ type: 17, accent_color: null, spoiler: true, components: [faq] })).toBe("||**Is 2\\*3 six?**||\n\n||Yes||");
+});
+
+test("a color is typed in hex and submitted as an integer", () => {
+  const picker: ColorPicker = { type: 28, custom_id: "color" };
+  const part = (more: Partial<ColorPicker> = {}): ModalPart => ({ type: 18, label: "", component: { ...picker, ...more } });
+  expect([part(), part({ default: 0 }), part({ default: 0x5029 })].map(firstAnswer)).toEqual(["", "#000000", "#005029"]);
+  expect(["", "#12", "red", "#000000"].map((text) => faultOf(picker, text)?.kind)).toEqual(["required", "color", "color", undefined]);
+  expect(faultOf({ ...picker, required: false }, " ")).toBeUndefined();
+  const { components } = submission([part(), part(), part(), part()], ["#000000", " F80 ", "#005029", ""]);
+  expect(components).toMatchObject([0, 0xff8800, 0x5029, null].map((value) => ({ component: { value } })));
 });

@@ -1,5 +1,6 @@
 // Fills in a greeting for its preview, as hearth/core/community/greetings.py does for the message.
 import type { Id } from "../api/types.ts";
+import { escapeMarkdown } from "../messages/markup/escape.ts";
 
 export const MAX_GREETING_LENGTH = 1500;
 
@@ -9,11 +10,9 @@ export type Placeholder = keyof typeof PLACEHOLDERS;
 const PLACEHOLDER =
   /\{(?:(mention|username|(?:member|user)(?:\.(?:mention|name|username))?)|(community|(?:server|guild)(?:\.name)?)|count|(?:server\.|guild\.)?member_?count|server\(members\))\}/gi;
 
-const escapeName = (name: string) => name.replace(/[\\*_~`|<>@#[\]]|:(?=\/)|^-|(?<=\d)\.(?= |$)/g, "\\$&");
-
 export function renderGreeting(text: string, userId: Id, guildName: string, memberCount: number): string {
   return text.replace(PLACEHOLDER, (_, member?: string, community?: string) => {
     if (member) return `<@${userId}>`;
-    return community ? escapeName(guildName) : String(memberCount);
+    return community ? escapeMarkdown(guildName) : String(memberCount);
   });
 }

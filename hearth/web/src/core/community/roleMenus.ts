@@ -1,6 +1,6 @@
 // Drafts of role menus, and the guess at the menu that another bot's message used to be.
 import type { Emoji, Id, Message, Role } from "../api/types.ts";
-import { type Component, type ComponentEmoji, textOf } from "../bots/components.ts";
+import { type Component, type ComponentEmoji, flatten, textOf } from "../bots/components.ts";
 
 export interface OptionDraft {
   /** Empty until the user chooses a role. */
@@ -60,9 +60,7 @@ interface Control {
 }
 
 function controlsOf(components: Component[]): Control[] {
-  return components.flatMap((one): Control[] => {
-    if (one.type === 1 || one.type === 17) return controlsOf(one.components);
-    if (one.type === 9) return controlsOf([one.accessory]);
+  return flatten(components).flatMap((one): Control[] => {
     if (one.type === 3) return one.options ?? [];
     return one.type === 2 && one.custom_id ? [{ value: one.custom_id, label: one.label ?? "", emoji: one.emoji }] : [];
   });

@@ -13,7 +13,11 @@ const HEIGHTS: Record<number, number> = { 9: 88, 10: 30, 12: 240, 13: 80, 14: 9 
 
 function heightOf(components: Component[]): number {
   const row = matchMedia("(pointer: coarse)").matches ? 52 : 44;
-  return components.reduce((sum, one) => sum + (one.type === 17 ? heightOf(one.components) + 26 : (HEIGHTS[one.type] ?? row)), 0);
+  const height = (one: Component): number => {
+    if (one.type === 24) return one.items.reduce((sum, item) => sum + 45 + (item.expanded ? heightOf(item.components) + 8 : 0), 9);
+    return one.type === 17 ? heightOf(one.components) + 26 : (HEIGHTS[one.type] ?? row);
+  };
+  return components.reduce((sum, one) => sum + height(one), 0);
 }
 
 export function ComponentsHost(props: { message: Message }): JSX.Element {

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { picturesOf } from "./pictured.ts";
+import { coverOf, picturesOf } from "./pictured.ts";
 import type { Message } from "../../api/types.ts";
 
 test("the pictures of a message are those of this server", () => {
@@ -19,4 +19,13 @@ test("the pictures of a message are those of this server", () => {
     "/cdn/avatars/1/abc.webp?size=128", "/media/attachments/1/2/a.png", "/media/attachments/1/3/b.png", "/cdn/stickers/4.png",
     "/cdn/emojis/7.gif?size=64", "/cdn/emojis/8.webp?size=64", "/cdn/emojis/9.webp?size=64",
   ]);
+});
+
+test("a cover comes from any depth of a layout, but never from a spoiler", () => {
+  const image = (url: string, spoiler = false) => ({ media: { url, attachment_id: "1", content_type: "image/png" }, spoiler });
+  const gallery = { type: 12, items: [image("hidden", true), { media: { url: "external" } }, image("shown")] };
+  const faq = { type: 24, items: [{ label: "Maps", components: [gallery] }] };
+  const coverIn = (spoiler: boolean) => coverOf({ attachments: [], components: [{ type: 17, spoiler, components: [faq] }] } as unknown as Message);
+  expect(coverIn(false)?.url).toBe("shown");
+  expect(coverIn(true)).toBeUndefined();
 });

@@ -1,10 +1,10 @@
 // The pictures that a message shows.
 import { avatarUrl, emojiUrl, stickerUrl } from "../../api/cdn.ts";
-import type { Component, Media } from "../../bots/components.ts";
+import { type MediaItem, mediaItemsOf } from "../../bots/components.ts";
 import { embedIconUrl, embedImageUrl } from "../embeds/images.ts";
-import { isPicture } from "./files.ts";
+import { isPicture, isSpoiler } from "./files.ts";
 import { MAX_SIZE, tileUrl } from "./layout.ts";
-import { previewUrl } from "./preview.ts";
+import { type ImageSource, previewUrl } from "./preview.ts";
 import type { Message } from "../../api/types.ts";
 
 const EMOJI = /<(a?):\w+:(\d+)>/g;
@@ -12,12 +12,13 @@ const EMOJI = /<(a?):\w+:(\d+)>/g;
 /** Return the first of these addresses that leads to this server. Pictures of others are not shown. */
 const own = (...urls: (string | undefined)[]) => urls.map((url) => url && previewUrl({ url }, MAX_SIZE)).find((url) => url?.startsWith("/"));
 
-function mediaIn(components: Component[]): Media[] {
-  return components.flatMap((one) => {
-    if (one.type === 9 || one.type === 17) return mediaIn(one.type === 9 ? [one.accessory] : one.components);
-    const items = one.type === 11 ? [one] : one.type === 12 ? one.items : [];
-    return items.map((item) => item.media).filter((media) => !media.attachment_id || media.content_type?.startsWith("image/"));
-  });
+const isImage = ({ media }: MediaItem) => !media.attachment_id || Boolean(media.content_type?.startsWith("image/"));
+
+/** Return the first uploaded image of a message that is no spoiler. */
+export function coverOf(message: Message): (ImageSource & { description?: string | null }) | undefined {
+  const item = mediaItemsOf(message.components ?? []).find((one) => one.media.attachment_id && isImage(one) && !one.spoiler);
+  if (item) return { ...item.media, description: item.description };
+  return message.attachments.find((file) => isPicture(file) && !isSpoiler(file));
 }
 
 /** Return the addresses of a message's pictures, as the client shows them. */
@@ -35,7 +36,7 @@ export function picturesOf(message: Message): string[] {
       embedIconUrl(embed.author),
       embedIconUrl(embed.footer),
     ]),
-    ...mediaIn(message.components ?? []).map((one) => own(one.proxy_url)),
+    ...mediaItemsOf(message.components ?? []).filter(isImage).map((item) => own(item.media.proxy_url)),
     ...stickers.map(stickerUrl),
     ...[...emojis, ...reacted].map(emojiUrl),
   ].filter((url) => url !== undefined);

@@ -8,6 +8,7 @@ import { channels } from "../../../store/guilds/channels.ts";
 import { dismiss, failureAt } from "../../../store/bots/interactions.ts";
 import { Icon } from "../../../ui/Icon.tsx";
 import { Markdown } from "../../messages/markup/Markdown.tsx";
+import { Collapsible, FoldsProvider } from "./Collapsible.tsx";
 import styles from "./Components.module.css";
 import { MessageButton, MessageSelect } from "./Controls.tsx";
 import { FileDisplay, Gallery, Thumbnail } from "./Media.tsx";
@@ -17,7 +18,9 @@ import { hasLostRole, offeredRole, RoleMenuButton } from "./RoleMenuButton.tsx";
 export default function Components(props: { message: Message }): JSX.Element {
   return (
     <div class={styles.components}>
-      <List list={props.message.components ?? []} message={props.message} />
+      <FoldsProvider message={props.message}>
+        <List list={props.message.components ?? []} message={props.message} />
+      </FoldsProvider>
       <Show when={failureAt(props.message.id)}>
         {(failure) => (
           <p class={styles.failure} role="alert">
@@ -97,6 +100,8 @@ function shown(any: Accessor<Kind.Component>, place: { message: Message }): JSX.
       return <hr class={styles.separator} data-spacing={as<Kind.Separator>().spacing} data-line={as<Kind.Separator>().divider} />;
     case 17:
       return <Container of={as<Kind.Container>()} message={place.message} />;
+    case 24:
+      return <Collapsible items={as<Kind.Collapsible>().items} content={(item) => <List list={item().components} message={place.message} />} />;
     case 25:
       return <OverflowMenu menu={as<Kind.OverflowMenu>()} message={place.message} />;
     default:

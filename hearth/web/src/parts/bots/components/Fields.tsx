@@ -1,14 +1,16 @@
 // The inputs of a modal, each with its label, its hint and its error.
 import { createUniqueId, For, type JSX, Show } from "solid-js";
 import { Dynamic } from "solid-js/web";
-import type { FileUpload, Group, Input, TextInput } from "../../../core/bots/components.ts";
+import type { ColorPicker, FileUpload, Group, Input, TextInput } from "../../../core/bots/components.ts";
 import { bytes } from "../../../core/time/duration.ts";
-import { type Answer, isRequired, lengthOf, MOST_TEXT, rangeOf } from "../../../core/bots/modals.ts";
+import { type Answer, isRequired, lengthOf, MOST_TEXT, parseColor, rangeOf } from "../../../core/bots/modals.ts";
 import { acceptedTypes } from "../../../core/bots/fileTypes.ts";
 import type { Id } from "../../../core/api/types.ts";
+import { hexColor } from "../../../core/users/profile.ts";
 import { components } from "../../../i18n/components.ts";
 import { Button, IconButton } from "../../../ui/Button.tsx";
 import usual from "../../../ui/Field.module.css";
+import { Icon } from "../../../ui/Icon.tsx";
 import styles from "./Modal.module.css";
 import { rangeWords, SelectBox } from "./SelectBox.tsx";
 
@@ -43,6 +45,8 @@ export function Field(props: Asked): JSX.Element {
         return <Options id={id} input={input} field={props} />;
       case 23:
         return null;
+      case 28:
+        return <Color id={id} input={input} field={props} />;
       default:
         return (
           <SelectBox
@@ -133,6 +137,49 @@ function Options(props: Control<Group>): JSX.Element {
         <button type="button" class={styles.link} onClick={() => field.onAnswer([])}>
           {words.clear}
         </button>
+      </Show>
+    </div>
+  );
+}
+
+/** The browser's picker reports only changes, so an empty field must not start at a likely choice, such as black. */
+const PICKER_START = "#808080";
+
+/** The browser's picker can't be empty, and is hard to use without a pointer. The text is thus the answer. */
+function Color(props: Control<ColorPicker>): JSX.Element {
+  const { id, input, field } = props;
+  const text = () => field.answer as string;
+  const color = () => hexColor(parseColor(text()));
+  return (
+    <div class={styles.color}>
+      <span class={styles.swatch} style={{ background: color() }}>
+        <input
+          type="color"
+          aria-label={words.pickColor({ label: field.label })}
+          aria-describedby={notesOf(id)}
+          value={color() ?? PICKER_START}
+          onInput={(event) => field.onAnswer(event.currentTarget.value)}
+        />
+        <Show when={!color()}>
+          <Icon name="palette" />
+        </Show>
+      </span>
+      <input
+        id={id}
+        class={usual.input}
+        dir="ltr"
+        autocomplete="off"
+        autocapitalize="off"
+        spellcheck={false}
+        placeholder="#rrggbb"
+        aria-required={isRequired(input)}
+        aria-invalid={field.fault ? true : undefined}
+        aria-describedby={notesOf(id)}
+        value={text()}
+        onInput={(event) => field.onAnswer(event.currentTarget.value)}
+      />
+      <Show when={!isRequired(input)}>
+        <IconButton icon="close" label={words.clear} onClick={() => field.onAnswer("")} />
       </Show>
     </div>
   );

@@ -76,7 +76,7 @@ export function FileDisplay(props: { of: Kind.FileDisplay }): JSX.Element {
   );
 }
 
-export function Thumbnail(props: { item: Kind.MediaItem }): JSX.Element {
+export function Thumbnail(props: { item: Kind.Thumbnail }): JSX.Element {
   const [opened, setOpened] = createSignal(false);
   const file = () => asFile(props.item);
   const hidden = () => props.item.spoiler && !opened();
@@ -89,7 +89,7 @@ export function Thumbnail(props: { item: Kind.MediaItem }): JSX.Element {
   return (
     <Show when={isHere(props.item)} fallback={<Elsewhere item={props.item} />}>
       <Show when={isPicture(file())} fallback={<Attachments list={[file()]} />}>
-        <button type="button" class={styles.thumbnail} aria-label={hidden() ? components.spoiler : words.open({ name: name() })} onClick={press}>
+        <button type="button" class={styles.thumbnail} data-size={props.item.size ?? 0} aria-label={hidden() ? components.spoiler : words.open({ name: name() })} onClick={press}>
           <Show when={!hidden()} fallback={<Icon name="eye" />}>
             <img src={previewUrl(file(), { width: 80, height: 80 }, { cover: true })} alt="" loading="lazy" decoding="async" />
           </Show>

@@ -35,7 +35,7 @@ function faultWords(part: ModalPart, answer: Answer): string {
   const input = inputOf(part);
   const fault = input && faultOf(input, answer);
   if (fault?.kind === "fileType") return components.fault.fileType({ types: fault.types });
-  return !fault ? "" : fault.kind === "required" ? components.fault.required : components.fault[fault.kind]({ count: fault.count });
+  return !fault ? "" : "count" in fault ? components.fault[fault.kind]({ count: fault.count }) : components.fault[fault.kind];
 }
 
 /** A file of the wrong type is reported at once. Other faults wait until the form is submitted. */

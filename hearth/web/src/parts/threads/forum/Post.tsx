@@ -2,7 +2,7 @@
 import { type JSX, Show } from "solid-js";
 import { react } from "../../../actions/messages/messages.ts";
 import { previewUrl } from "../../../core/messages/media/preview.ts";
-import { isPicture, isSpoiler } from "../../../core/messages/media/files.ts";
+import { coverOf } from "../../../core/messages/media/pictured.ts";
 import { isArchived } from "../../../core/threads/threads.ts";
 import type { Channel, Emoji, Message } from "../../../core/api/types.ts";
 import { forums as text } from "../../../i18n/forums.ts";
@@ -33,7 +33,10 @@ export function Post(props: { post: Channel; forum: Channel; gallery: boolean })
   const guildId = props.forum.guild_id;
   const first = () => messages[props.post.id];
   const blocked = () => isBlocked(first()?.author.id ?? "");
-  const picture = () => (blocked() ? undefined : first()?.attachments.find((one) => isPicture(one) && !isSpoiler(one)));
+  const picture = () => {
+    const message = first();
+    return message && !blocked() ? coverOf(message) : undefined;
+  };
   return (
     <li class={`${card.card} ${styles.post}`}>
       <div class={styles.words}>
