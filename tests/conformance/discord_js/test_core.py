@@ -282,6 +282,18 @@ async def test_messages_are_purged(guild_env: JsGuildEnv) -> None:
     assert result == [2, ["0"]]
 
 
+async def test_search(guild_env: JsGuildEnv) -> None:
+    node = await guild_env.node()
+    message = await guild_env.say(guild_env.bob, "lunch at noon")
+    await guild_env.say(guild_env.ann, "lunch at one")
+    code = """
+        const found = await guild.searchMessages({content: "lunch", channelIds: [channel],
+          authorIds: [values.bob, client.user]});
+        return [found.totalResults, [...found.messages.keys()]];
+    """
+    assert await guild_env.run(node, code, bob=str(guild_env.bob.id)) == [1, [message]]
+
+
 async def test_files(guild_env: JsGuildEnv) -> None:
     node = await guild_env.node()
     result = await guild_env.run(

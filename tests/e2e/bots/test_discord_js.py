@@ -19,6 +19,8 @@ pytestmark = pytest.mark.skipif(not INSTALLED, reason="discord.js is not install
 SCREENSHOTS = os.environ.get("HEARTH_SHOTS")
 PHONE, DESKTOP = 390, 1280
 
+OVERFLOWS = "all => all.filter(one => one.scrollWidth > one.clientWidth).map(one => one.innerText)"
+
 BOT = """
 const d = await import("discord.js");
 const text = (content) => new d.TextDisplayBuilder().setContent(content);
@@ -33,7 +35,9 @@ const layout = (votes) => {
     item(`Your team (${votes} votes)`)
       .setDescription("Vote for a captain, and choose the colors of the *new* shirts")
       .addActionRowComponents(new d.ActionRowBuilder().addComponents(
-        button("vote", "Vote"), button("colors", "Choose colors"))),
+        button("vote", "Vote"), button("colors", "Choose colors")))
+      .addSectionComponents(new d.SectionBuilder().addTextDisplayComponents(text("Training"))
+        .setButtonAccessory(button("train", "Sign up for every Tuesday evening"))),
     item("Badges").addSectionComponents([0, 1, 2, 3, 4].map(badge)),
     item("History").addTextDisplayComponents(text("A season passed.\\n".repeat(80))),
   );
@@ -86,6 +90,9 @@ async def test_a_member_uses_what_discord_js_builds(browser: Browser, env: JsGui
     assert await thumbnail_widths(page) == [80, 80, 60, 60, 44]
     await inspect(page, inspector, "collapsible")
     assert await thumbnail_widths(page) == [60, 80, 44, 60, 44]
+    await page.set_viewport_size({"width": 320, "height": 844})
+    await inspector.check_layout(page, "collapsible at 320")
+    assert await page.get_by_role("article").get_by_role("group").evaluate_all(OVERFLOWS) == []
     await choose_colors(page, inspector, node)
     assert inspector.faults == []
     assert member.faults == []
@@ -134,8 +141,8 @@ async def inspect(page: Page, inspector: Inspector, name: str) -> None:
 
 async def choose_colors(page: Page, inspector: Inspector, node: NodeProcess) -> None:
     await header(page, "Choose colors").click()
-    shirt = page.get_by_role("textbox", name="Shirt")
-    await expect(page.get_by_role("textbox", name="Collar")).to_have_value("#005029")
+    shirt = page.get_by_role("textbox", name="Shirt", exact=True)
+    await expect(page.get_by_label("Collar", exact=True)).to_have_value("#005029")
     await shirt.fill("teal")
     await page.get_by_role("button", name="Submit").click()
     await expect(shirt).to_have_accessible_description(
