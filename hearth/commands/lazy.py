@@ -7,16 +7,16 @@ import click
 
 
 class LazyCommands(MutableMapping[str, click.Command]):
-    """A group's commands, given as `module:attribute` paths within `hearth.commands`."""
+    """A group's commands, which may be `module:attribute` paths within `hearth.commands`."""
 
-    def __init__(self, paths: Mapping[str, str]) -> None:
-        self._commands = dict[str, click.Command | str](paths)
+    def __init__(self, commands: Mapping[str, click.Command | str]) -> None:
+        self._commands = dict(commands)
 
     def __getitem__(self, name: str) -> click.Command:
         command = self._commands[name]
         if isinstance(command, str):
-            command = _keep_summaries(resolve_name(f"hearth.commands.{command}"))
-        return command
+            command = resolve_name(f"hearth.commands.{command}")
+        return _keep_summaries(command)
 
     def __setitem__(self, name: str, command: click.Command) -> None:
         self._commands[name] = command

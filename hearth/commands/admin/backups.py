@@ -16,7 +16,6 @@ from hearth.commands.file_ownership import preserve_ownership
 from hearth.commands.formatting import format_size, pluralize
 from hearth.commands.restore_options import find_newer_data, newer_option, revive_option
 from hearth.config import Config
-from hearth.core.backups.local import LOCAL_BACKUPS_DIR
 from hearth.core.backups.manifest import REPAIR_HINT
 from hearth.store.lock import lock_directory
 
@@ -74,16 +73,6 @@ def backup(operator: AdminClient, directory: Path, previous: Path | None) -> Non
     operator.show(result, *lines)
     if result["is_damaged"]:
         raise click.ClickException(DAMAGED_BACKUP)
-
-
-def describe_local_copies(operator: AdminClient) -> list[str]:
-    """Return a line for the end of a deletion, if local backups still have the data."""
-    if not any((operator.config.server.data / LOCAL_BACKUPS_DIR).glob("*")):
-        return []
-    return [
-        "Local backups keep this data until they expire. To erase them now, run:"
-        " hearth admin compact --delete-backups"
-    ]
 
 
 def _describe_stores(damaged: Sequence[str], missing_messages: int) -> list[str]:

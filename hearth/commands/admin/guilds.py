@@ -4,7 +4,6 @@ from pathlib import Path
 
 import click
 
-from hearth.commands.admin.backups import describe_local_copies
 from hearth.commands.admin.client import (
     AdminClient,
     admin_command,
@@ -13,6 +12,7 @@ from hearth.commands.admin.client import (
     yes_option,
 )
 from hearth.commands.admin.exports import fetch_export
+from hearth.commands.admin.local_copies import describe_local_copies
 from hearth.commands.formatting import format_size, pluralize
 
 CHANNEL_TYPE_NAMES = {

@@ -6,7 +6,6 @@ from typing import Any
 
 import click
 
-from hearth.commands.admin.backups import describe_local_copies
 from hearth.commands.admin.client import (
     AdminClient,
     admin_command,
@@ -17,6 +16,7 @@ from hearth.commands.admin.client import (
     yes_option,
 )
 from hearth.commands.admin.exports import fetch_export
+from hearth.commands.admin.local_copies import describe_local_copies
 from hearth.commands.formatting import pluralize
 from hearth.core.users import usernames
 from hearth.util.text import escape_and_indent

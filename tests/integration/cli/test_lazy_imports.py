@@ -82,3 +82,11 @@ def test_a_health_check_imports_no_store(tmp_path: Path) -> None:
         server.stop()
     assert "is running" in output
     assert "hearth.store" not in imports
+
+
+def test_an_admin_command_imports_neither_the_others_nor_the_messages() -> None:
+    output, imports = run_and_list_imports("admin", "user", "list", "--help")
+    assert "--limit" in output
+    assert "hearth.commands.admin.client" in imports
+    assert "hearth.commands.admin.repair" not in imports
+    assert "hearth.core.messages.models" not in imports
