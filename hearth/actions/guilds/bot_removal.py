@@ -2,27 +2,15 @@
 
 from collections.abc import Iterable
 
-from msgspec import Struct
-
+from hearth.actions.guilds.commit_plan import CommitPlan
 from hearth.actions.guilds.roles import plan_role_removal, role_audit_changes
 from hearth.core.bots.commands.events import CommandIndexUpdate
-from hearth.core.commits import Entity
-from hearth.core.events.base import Event
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.oauth.events import GuildIntegrationsUpdate, IntegrationDelete
 from hearth.core.patch import FieldChange
 from hearth.core.users.models import Application
 from hearth.core.webhooks.events import WebhooksUpdate
 from hearth.runtime.scopes import AuditDraft, GuildScope
-
-
-class BotCleanup(Struct):
-    """The changes to commit together with a bot's removal."""
-
-    save: list[Entity] = []
-    delete: list[Entity] = []
-    audit: list[AuditDraft] = []
-    events: list[Event] = []
 
 
 def integration_audit(action: AuditAction, application: Application) -> AuditDraft:
@@ -35,9 +23,9 @@ def integration_audit(action: AuditAction, application: Application) -> AuditDra
     return AuditDraft(action, application.id, [FieldChange(key, None, new) for key, new in values])
 
 
-async def plan_bot_cleanup(scope: GuildScope, user_ids: Iterable[int]) -> BotCleanup:
+async def plan_bot_cleanup(scope: GuildScope, user_ids: Iterable[int]) -> CommitPlan:
     """Return the cleanup for the bots among these users."""
-    snapshot, cleanup = scope.snapshot, BotCleanup()
+    snapshot, cleanup = scope.snapshot, CommitPlan()
     bots = [
         user_id
         for user_id in user_ids

@@ -9,6 +9,7 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from hearth.actions.guilds.bot_removal import plan_bot_cleanup
+from hearth.actions.guilds.commit_plan import CommitPlan
 from hearth.actions.guilds.former_names import former_name_rows
 from hearth.actions.guilds.roles import check_role_change, role_audit
 from hearth.actions.messages.automod import screen_profile, screen_texts
@@ -82,7 +83,8 @@ async def update_guild_member(scope: GuildScope, user_id: int, body: MemberPatch
     values.update(moderated.values)
     if body.communication_disabled_until is not UNSET:
         scope.require(P.MODERATE_MEMBERS)
-        values["communication_disabled_until_ms"] = _validate_timeout(scope, member, body)
+        check_timeout(scope, member, body.until_ms)
+        values["communication_disabled_until_ms"] = body.until_ms
     if body.flags is not UNSET:
         require_flag_permission(scope)
         # Clients can set only the BYPASSES_VERIFICATION flag.
@@ -99,35 +101,48 @@ async def update_guild_member(scope: GuildScope, user_id: int, body: MemberPatch
         roles = tuple(sorted(requested))
         added, removed = check_role_change(scope, member.roles, roles)
         values["roles"] = roles
-    after = replace(member, **values)
-    after = await screen_profile(scope, after, renamed=after.nick != member.nick)
-    if after != member:
-        audit: list[AuditDraft] = []
-        audit_changes = member_audit_changes(member, after)
-        if audit_changes:
-            audit.append(AuditDraft(AuditAction.MEMBER_UPDATE, user_id, audit_changes))
-        if added or removed:
-            audit.append(role_audit(member, added, removed))
-        events = [GuildMemberUpdate(after), *moderated.events()]
-        names, oldest = await former_name_rows(scope, user_id, [member.nick], [after.nick])
-        await scope.commit(
-            save=[after], delete=oldest, audit=audit, events=events, store_only=names
-        )
+    after, plan = await plan_member_update(scope, member, values)
+    if added or removed:
+        plan.audit.append(role_audit(member, added, removed))
+    plan.events += moderated.events()
+    await plan.commit(scope)
     await moderated.move(scope)
     return member_object(after, scope.aggregate.user(user_id))
+
+
+async def plan_member_update(
+    scope: GuildScope, member: Member, values: dict[str, Any]
+) -> tuple[Member, CommitPlan]:
+    """Return a member with new values, and the commit that stores them. It may be empty."""
+    after = replace(member, **values)
+    after = await screen_profile(scope, after, renamed=after.nick != member.nick)
+    if after == member:
+        return after, CommitPlan()
+    names, oldest = await former_name_rows(scope, member.user_id, [member.nick], [after.nick])
+    plan = CommitPlan(
+        save=[after], delete=oldest, events=[GuildMemberUpdate(after)], store_only=names
+    )
+    if changes := member_audit_changes(member, after):
+        plan.audit.append(AuditDraft(AuditAction.MEMBER_UPDATE, member.user_id, changes))
+    return after, plan
 
 
 @operation("DELETE", "/guilds/{guild_id}/members/{user_id}", needs=P.KICK_MEMBERS, lock="call")
 async def delete_guild_member(scope: GuildScope, user_id: int) -> None:
     """Remove a member, who can come back with an invite."""
+    plan = plan_kick(scope, user_id)
+    plan.extend(await plan_bot_cleanup(scope, [user_id]))
+    await plan.commit(scope)
+
+
+def plan_kick(scope: GuildScope, user_id: int) -> CommitPlan:
+    """Return the removal of a member of lower rank. Add `plan_bot_cleanup` to it."""
     member = scope.get_member(user_id)
     _require_higher_rank(scope, member)
-    cleanup = await plan_bot_cleanup(scope, [user_id])
-    await scope.commit(
-        save=cleanup.save,
-        delete=[member, *cleanup.delete],
-        audit=[AuditDraft(AuditAction.MEMBER_KICK, user_id), *cleanup.audit],
-        events=[GuildMemberRemove(member, kicked=True), *cleanup.events],
+    return CommitPlan(
+        delete=[member],
+        audit=[AuditDraft(AuditAction.MEMBER_KICK, user_id)],
+        events=[GuildMemberRemove(member, kicked=True)],
     )
 
 
@@ -140,15 +155,14 @@ def require_flag_permission(scope: GuildScope) -> None:
     scope.require_mfa(P.MANAGE_GUILD)
 
 
-def _validate_timeout(scope: GuildScope, member: Member, body: MemberPatch) -> int | None:
-    until_ms = body.until_ms
+def check_timeout(scope: GuildScope, member: Member, until_ms: int | None) -> None:
+    """Raise unless the caller's rank allows them to set or end a member's timeout."""
     if until_ms is not None and until_ms > scope.runtime.wall_ms() + MAX_TIMEOUT_MS:
         raise invalid_form(TIMEOUT_TOO_LONG)
     permissions = resolve_permissions(scope.snapshot, member, None, scope.runtime.wall_ms())
     if until_ms is not None and permissions & P.ADMINISTRATOR:  # The owner has it too.
         raise ApiError(CANNOT_TIME_OUT)
     _require_higher_rank(scope, member)
-    return until_ms
 
 
 def _require_higher_rank(scope: GuildScope, member: Member) -> None:
@@ -221,24 +235,10 @@ async def _update_own_member(
     member = _require_own_member(scope)
     if "nick" in values:
         scope.require(P.CHANGE_NICKNAME)
-    after = replace(member, **values)
-    after = await screen_profile(scope, after, renamed=after.nick != member.nick)
+    after, plan = await plan_member_update(scope, member, values)
     if after != member:
-        audit_changes = member_audit_changes(member, after)
-        audit = (
-            [AuditDraft(AuditAction.MEMBER_UPDATE, member.user_id, audit_changes)]
-            if audit_changes
-            else []
-        )
-        events = [GuildMemberUpdate(after)]
-        names, oldest = await former_name_rows(scope, member.user_id, [member.nick], [after.nick])
-        await scope.commit(
-            save=[after],
-            delete=[*delete, *oldest],
-            audit=audit,
-            events=events,
-            store_only=[*store_only, *names],
-        )
+        plan.extend(CommitPlan(delete=[*delete], store_only=[*store_only]))
+        await plan.commit(scope)
     return after
 
 

@@ -6,6 +6,7 @@ from typing import Any
 from msgspec import UNSET
 from msgspec.structs import replace
 
+from hearth.actions.guilds.commit_plan import CommitPlan
 from hearth.actions.guilds.member_refresh import refreshing_members
 from hearth.actions.messages.automod import screen_profile
 from hearth.actions.messages.files.assets import (
@@ -196,10 +197,17 @@ def plan_role_removal(
 )
 async def add_guild_member_role(scope: GuildScope, user_id: int, role_id: int) -> None:
     """Give a member a role. Nothing changes if the member has it."""
+    plan = await plan_role_grant(scope, user_id, role_id)
+    await plan.commit(scope)
+
+
+async def plan_role_grant(scope: GuildScope, user_id: int, role_id: int) -> CommitPlan:
+    """Return the change that gives a member a role below the caller's."""
     member = scope.get_member(user_id)
     role = _require_assignable_role(scope, role_id)
-    if role_id not in member.roles:
-        await set_roles(scope, member, tuple(sorted((*member.roles, role_id))), added=[role])
+    if role_id in member.roles:
+        return CommitPlan()
+    return await plan_roles(scope, member, tuple(sorted((*member.roles, role_id))), added=[role])
 
 
 @operation(
@@ -210,29 +218,35 @@ async def add_guild_member_role(scope: GuildScope, user_id: int, role_id: int) -
 )
 async def delete_guild_member_role(scope: GuildScope, user_id: int, role_id: int) -> None:
     """Remove a role from a member. Does nothing if the member does not have it."""
+    plan = await plan_role_revocation(scope, user_id, role_id)
+    await plan.commit(scope)
+
+
+async def plan_role_revocation(scope: GuildScope, user_id: int, role_id: int) -> CommitPlan:
+    """Return the change that takes a role below the caller's from a member."""
     member = scope.get_member(user_id)
     role = _require_assignable_role(scope, role_id)
-    if role_id in member.roles:
-        remaining = tuple(assigned_id for assigned_id in member.roles if assigned_id != role_id)
-        await set_roles(scope, member, remaining, removed=[role])
+    if role_id not in member.roles:
+        return CommitPlan()
+    remaining = tuple(assigned_id for assigned_id in member.roles if assigned_id != role_id)
+    return await plan_roles(scope, member, remaining, removed=[role])
 
 
-async def set_roles(
+async def plan_roles(
     scope: GuildScope,
     member: Member,
     roles: tuple[int, ...],
     *,
     added: list[Role] | None = None,
     removed: list[Role] | None = None,
-) -> Member:
-    """Commit the new roles of a member with an audit entry."""
+) -> CommitPlan:
+    """Return the change to the new roles of a member, with its audit entry."""
     after = await screen_profile(scope, replace(member, roles=roles), renamed=False)
-    await scope.commit(
+    return CommitPlan(
         save=[after],
         audit=[role_audit(member, added or [], removed or [])],
         events=[GuildMemberUpdate(after)],
     )
-    return after
 
 
 def role_audit(member: Member, added: list[Role], removed: list[Role]) -> AuditDraft:

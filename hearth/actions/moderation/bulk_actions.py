@@ -1,14 +1,17 @@
 """Bulk member actions, with the same rules and audit entries as the individual operations."""
 
+from collections.abc import Iterable
+
 from hearth.actions.guilds.bans import bulk_ban_users_from_guild
-from hearth.actions.guilds.members import delete_guild_member, update_guild_member
-from hearth.actions.guilds.roles import add_guild_member_role, delete_guild_member_role
+from hearth.actions.guilds.bot_removal import plan_bot_cleanup
+from hearth.actions.guilds.commit_plan import CommitPlan
+from hearth.actions.guilds.members import check_timeout, plan_kick, plan_member_update
+from hearth.actions.guilds.roles import plan_role_grant, plan_role_revocation
 from hearth.actions.moderation.member_records import get_known_user
 from hearth.actions.moderation.scopes import ModeratorScope
 from hearth.core.errors import MISSING_PERMISSIONS, NOBODY_BANNED, ApiError, ErrorSpec
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.bans import BulkBan
-from hearth.core.guilds.members import MemberPatch
 from hearth.core.idempotency import Action
 from hearth.core.moderation.member_records import (
     BulkActionFailure,
@@ -20,7 +23,6 @@ from hearth.core.operations import operation
 from hearth.core.patch import FieldChange
 from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
-from hearth.core.serialization import timestamp
 from hearth.runtime.scopes import AuditDraft, GuildScope
 
 REQUIRED_PERMISSIONS = {
@@ -50,17 +52,46 @@ async def act_on_guild_members(scope: ModeratorScope, body: MembersAction) -> Me
         return await _ban(scope, body)
     outcome = MembersActionObject(done=[], failed=[])
     flagged = await scope.runtime.metadata.get_flagged_user_ids(scope.guild.id)
-    for user_id in dict.fromkeys(body.user_ids):
+    await scope.runtime.load_users(body.user_ids)
+    for user_ids in _split_into_commits(scope, body.user_ids):
+        await _act(scope, user_ids, body, flagged, outcome)
+    return outcome
+
+
+def _split_into_commits(scope: GuildScope, user_ids: Iterable[int]) -> list[list[int]]:
+    """End a commit after the caller or their sponsor, since the caller's rights may change."""
+    caller_id = scope.caller.user_id
+    grantors = {caller_id, scope.snapshot.sponsors().get(caller_id)}
+    groups: list[list[int]] = [[]]
+    for user_id in dict.fromkeys(user_ids):
+        groups[-1].append(user_id)
+        if user_id in grantors:
+            groups.append([])
+    return groups
+
+
+async def _act(
+    scope: GuildScope,
+    user_ids: list[int],
+    body: MembersAction,
+    flagged: set[int],
+    outcome: MembersActionObject,
+) -> None:
+    """Act on users in one commit, and add them to the outcome."""
+    plan, done_ids = CommitPlan(), list[int]()
+    for user_id in user_ids:
         try:
-            # The previous action may have changed roles, channels or the caller's permissions.
-            scope.authorize()
+            scope.authorize()  # The previous commit may have changed the caller's permissions.
             scope.require(REQUIRED_PERMISSIONS[body.action])
-            await _apply_action(scope, user_id, body, flagged)
+            plan.extend(await _plan_action(scope, user_id, body, flagged))
         except ApiError as exc:
             outcome.failed.append(_failure(user_id, exc.error))
         else:
-            outcome.done.append(str(user_id))
-    return outcome
+            done_ids.append(user_id)
+    if body.action == "kick":
+        plan.extend(await plan_bot_cleanup(scope, done_ids))
+    await plan.commit(scope)
+    outcome.done += map(str, done_ids)
 
 
 def _failure(user_id: int, error: ErrorSpec) -> BulkActionFailure:
@@ -82,39 +113,41 @@ async def _ban(scope: GuildScope, body: MembersAction) -> MembersActionObject:
     )
 
 
-async def _apply_action(
+async def _plan_action(
     scope: GuildScope, user_id: int, body: MembersAction, flagged: set[int]
-) -> None:
+) -> CommitPlan:
     match body.action:
         case "timeout":
-            seconds = body.duration_seconds
-            until = timestamp(scope.runtime.wall_ms() + seconds * 1000) if seconds else None
-            await update_guild_member(
-                scope, user_id, MemberPatch(communication_disabled_until=until)
-            )
+            return await _plan_timeout(scope, user_id, body.duration_seconds)
         case "kick":
-            await delete_guild_member(scope, user_id)
+            return plan_kick(scope, user_id)
         case "give_role":
-            await add_guild_member_role(scope, user_id, body.role_id or 0)
+            return await plan_role_grant(scope, user_id, body.role_id or 0)
         case "take_role":
-            await delete_guild_member_role(scope, user_id, body.role_id or 0)
+            return await plan_role_revocation(scope, user_id, body.role_id or 0)
         case _:
-            await _set_flag(scope, user_id, user_id in flagged, body.action == "flag")
+            return await _plan_flag(scope, user_id, user_id in flagged, body.action == "flag")
 
 
-async def _set_flag(scope: GuildScope, user_id: int, before: bool, after: bool) -> None:
-    """Set or remove the flag on another user."""
+async def _plan_timeout(scope: GuildScope, user_id: int, seconds: int | None) -> CommitPlan:
+    member = scope.get_member(user_id)
+    until_ms = scope.runtime.wall_ms() + seconds * 1000 if seconds else None
+    check_timeout(scope, member, until_ms)
+    _, plan = await plan_member_update(scope, member, {"communication_disabled_until_ms": until_ms})
+    return plan
+
+
+async def _plan_flag(scope: GuildScope, user_id: int, before: bool, after: bool) -> CommitPlan:
+    """Return the change that sets or removes the flag on another user."""
     if user_id == scope.caller.user_id:
         raise ApiError(MISSING_PERMISSIONS)
     await get_known_user(scope, user_id)
-    if before != after:
-        flag = MemberFlag(guild_id=scope.guild.id, user_id=user_id)
-        await scope.commit(
-            store_only=[flag] if after else [],
-            delete=[] if after else [flag],
-            audit=[
-                AuditDraft(
-                    AuditAction.MEMBER_UPDATE, user_id, [FieldChange("flagged", before, after)]
-                )
-            ],
-        )
+    if before == after:
+        return CommitPlan()
+    flag = MemberFlag(guild_id=scope.guild.id, user_id=user_id)
+    change = FieldChange("flagged", before, after)
+    return CommitPlan(
+        store_only=[flag] if after else [],
+        delete=[] if after else [flag],
+        audit=[AuditDraft(AuditAction.MEMBER_UPDATE, user_id, [change])],
+    )

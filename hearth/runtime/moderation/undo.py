@@ -4,7 +4,7 @@ A commit rule calls this for every commit with an audit entry, so no operation c
 """
 
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
 from msgspec.structs import replace
 
@@ -27,6 +27,7 @@ from hearth.core.moderation.undo.models import (
     MembersRemoved,
     ModeratorAction,
     ObjectDeleted,
+    OverwriteChanged,
     RestorableObject,
     RetainedBlob,
     RetainedMember,
@@ -41,6 +42,31 @@ PER_USER_ACTIONS = frozenset({20, 22, 23, 24, 25})
 
 PER_COMMIT_ACTIONS = frozenset({10, 11, 12, 13, 14, 15, 21, 30, 31, 32, 112})
 """Types whose commit is one action: channels, overwrites, prune, roles, a deleted thread."""
+
+
+class _LostAccess:
+    """The thread memberships (even archived) and the overwrites that removed members lose."""
+
+    def __init__(
+        self, threads: Iterable[tuple[int, int]], overwrites: Iterable[OverwriteChanged]
+    ) -> None:
+        self._threads = defaultdict[int, list[tuple[int, int]]](list)
+        self._overwrites = defaultdict[int, list[OverwriteChanged]](list)
+        for thread_id, user_id in threads:
+            self._threads[user_id].append((thread_id, user_id))
+        for change in overwrites:
+            self._overwrites[change.id].append(change)
+
+    def add_to(self, effect: Effect) -> Effect:
+        """Return an effect with what its own members lose."""
+        if not isinstance(effect, MembersRemoved):
+            return effect
+        user_ids = sorted(effect.user_ids)
+        return replace(
+            effect,
+            threads=tuple(each for id in user_ids for each in self._threads.get(id, ())),
+            overwrites=tuple(each for id in user_ids for each in self._overwrites.get(id, ())),
+        )
 
 
 async def record_commit(
@@ -79,13 +105,13 @@ async def record_commit(
     for pair in pairs:
         if isinstance(entity := pair[0] or pair[1], Member | Ban):
             by_user[entity.user_id].append(pair)
+    lost = await _find_lost_access(runtime, before.required_guild.id, pairs)
     rows: list[Entity] = []
     for entry in entries:
         own_profile = entry.action_type == 24 and entry.target_id == entry.user_id
         if entry.action_type in PER_USER_ACTIONS and not own_profile:
-            rows += await record_action(
-                runtime, _action_from_entry(entry), by_user.pop(entry.target_id or 0, ())
-            )
+            own_pairs = by_user.pop(entry.target_id or 0, ())
+            rows += await record_action(runtime, _action_from_entry(entry), own_pairs, lost=lost)
     return rows
 
 
@@ -118,8 +144,13 @@ async def record_action(
     action: ModeratorAction,
     pairs: Sequence[EntityChange],
     collector: EffectCollector | None = None,
+    lost: _LostAccess | None = None,
 ) -> list[Entity]:
-    """Return the action for the changes in `pairs`, if any, with its retained data."""
+    """Return the action for the changes in `pairs`, if any, with its retained data.
+
+    The actions of one commit share `lost`, which takes a query.
+    """
+    lost = lost or await _find_lost_access(runtime, action.guild_id, pairs)
     collector = collector or EffectCollector()
     rows: list[Entity] = []
     paths: list[str] = []
@@ -143,7 +174,7 @@ async def record_action(
                 paths.append(icon_path(role.id))
             case _:
                 pass
-    effects = [await _with_lost_access(runtime, action, effect) for effect in collector.finish()]
+    effects = [lost.add_to(effect) for effect in collector.finish()]
     if not effects:
         return []
     assets = filter(None, [await runtime.metadata.asset(path) for path in paths])
@@ -153,14 +184,17 @@ async def record_action(
     ]
 
 
-async def _with_lost_access(runtime: Runtime, action: ModeratorAction, effect: Effect) -> Effect:
-    """Add the thread memberships (even archived) and access that removed members lose."""
-    if not isinstance(effect, MembersRemoved):
-        return effect
-    joined = await runtime.metadata.threads_joined_by(action.guild_id, effect.user_ids)
-    snapshot = (await runtime.load_aggregate(action.guild_id)).snapshot
-    lost = revocations(snapshot.channels.values() if snapshot else (), {*effect.user_ids})
-    return replace(effect, threads=tuple(joined), overwrites=tuple(lost))
+async def _find_lost_access(
+    runtime: Runtime, guild_id: int, pairs: Sequence[EntityChange]
+) -> _LostAccess:
+    user_ids = {old.user_id for old, new in pairs if isinstance(old, Member) and new is None}
+    if not user_ids:
+        return _LostAccess([], [])
+    joined = await runtime.metadata.threads_joined_by(guild_id, user_ids)
+    snapshot = (await runtime.load_aggregate(guild_id)).snapshot
+    return _LostAccess(
+        joined, revocations(snapshot.channels.values() if snapshot else (), user_ids)
+    )
 
 
 def icon_path(role_id: int) -> str:

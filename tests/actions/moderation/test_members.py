@@ -11,12 +11,14 @@ from hearth.actions.guilds.former_names import MAX_FORMER_NAMES
 from hearth.actions.moderation import member_records, member_search, prune
 from hearth.actions.users.last_seen import flush_last_seen, today
 from hearth.core import errors
+from hearth.core.guilds.audit_log import AuditEntry
 from hearth.core.guilds.members import Hold, Member
 from hearth.core.moderation.member_records import DAY_MS, LastSeen, day_to_date
+from hearth.core.oauth.integrations import Integration
 from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.core.permissions import P
 from hearth.core.serialization import timestamp
-from hearth.core.users.models import User
+from hearth.core.users.models import Application, User
 from hearth.core.users.presence import PresencePut
 from hearth.runtime.dispatch import dispatch_operation
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
@@ -205,6 +207,29 @@ async def test_an_action_on_many_names_those_it_left_out(app: AppHarness) -> Non
         (20, "spam"),
         (24, "spam"),
     ]
+
+
+@pytest.mark.parametrize("action", ["kick", "timeout", "give_role", "flag"])
+async def test_an_action_on_many_is_one_commit(app: AppHarness, action: str) -> None:
+    await add(app, DAN, "dan")
+    app.commits.clear()
+    await act(app, ANN, action, BOB, DAN, duration_seconds=600, role_id=str(MODS))
+    audited = [commit.save for commit in app.commits if AuditEntry in map(type, commit.save)]
+    (saved,) = audited
+    assert [row.target_id for row in saved if isinstance(row, AuditEntry)] == [BOB, DAN]
+
+
+async def test_a_bots_action_ends_when_it_takes_its_sponsors_right(app: AppHarness) -> None:
+    body = {"name": "keys", "permissions": str(P.MANAGE_ROLES)}
+    keys = (await app.call("create_guild_role", ANN, body, guild_id=GUILD))["id"]
+    await mods(app, 0)
+    await add(app, DAN, "dan", bot=True, roles=(MODS, int(keys)))
+    added = Integration(guild_id=GUILD, application_id=DAN, bot_id=DAN, user_id=CAT)
+    await app.leader.write([Application(id=DAN, bot_id=DAN, owner_id=CAT, name="dan"), added])
+    app.leader.publish(await app.leader.load_aggregate(GUILD), [added])
+    app.bots.add(DAN)
+    await act(app, ANN, "give_role", CAT, BOB, role_id=keys)
+    assert (await act(app, DAN, "take_role", CAT, BOB, role_id=keys))["done"] == [str(CAT)]
 
 
 async def test_an_action_ends_when_it_takes_the_callers_own_right(app: AppHarness) -> None:

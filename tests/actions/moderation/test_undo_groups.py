@@ -1,9 +1,12 @@
 """One request is one undo, however many users and batches it has."""
 
+from unittest.mock import AsyncMock
+
 import pytest
 
 from hearth.core.errors import MISSING_PERMISSIONS, UNKNOWN_ACTION
-from tests.support.actions.app import ANN, BOB, CAT, GUILD, MODS, AppHarness
+from hearth.core.permissions import P
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, AppHarness
 
 USERS = {"user_ids": [str(BOB), str(CAT)]}
 
@@ -59,3 +62,26 @@ async def test_a_group_has_the_checks_of_its_parts(app: AppHarness) -> None:
     await app.expect_error(UNKNOWN_ACTION, "undo_moderator_actions", ANN, body, guild_id=other)
     app.clock.seconds += app.leader.settings.keep_deleted_s
     await app.expect_error(UNKNOWN_ACTION, "undo_moderator_actions", ANN, body, guild_id=GUILD)
+
+
+async def test_one_user_of_a_bulk_kick_gets_back_only_their_own_access(app: AppHarness) -> None:
+    for user_id in (BOB, CAT):
+        body = {"type": 1, "allow": str(P.VIEW_CHANNEL)}
+        path = {"channel_id": HIDDEN, "overwrite_id": user_id}
+        await app.call("set_channel_permission_overwrite", ANN, body, **path)
+    await app.call("act_on_guild_members", ANN, USERS | {"action": "kick"}, guild_id=GUILD)
+    body = {"action_type": 20, "user_ids": [str(BOB)]}
+    await app.call("undo_my_actions", ANN, body, guild_id=GUILD)
+    overwrites = (await app.snapshot()).channels[HIDDEN].overwrites
+    assert {overwrite.id for overwrite in overwrites} == {GUILD, MODS, BOB}
+
+
+async def test_a_bulk_kick_and_its_undo_read_in_batches(app: AppHarness, monkeypatch) -> None:
+    metadata = app.leader.metadata
+    names = "threads_joined_by", "list_retained_members", "list_retained_blobs"
+    reads = {name: AsyncMock(wraps=getattr(metadata, name)) for name in names}
+    for name, read in reads.items():
+        monkeypatch.setattr(metadata, name, read)
+    await app.call("act_on_guild_members", ANN, USERS | {"action": "kick"}, guild_id=GUILD)
+    await app.call("undo_my_actions", ANN, USERS | {"action_type": 20}, guild_id=GUILD)
+    assert [read.await_count for read in reads.values()] == [1, 1, 1]

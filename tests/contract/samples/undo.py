@@ -122,9 +122,9 @@ async def stored_undos(directory: SqlMetadataStore) -> list[Struct]:
     return [
         *await directory.get_moderator_actions(GUILD, [ACTION]),
         *(item for pair in await directory.list_deleted_channels(GUILD) for item in pair),
-        *await directory.list_retained_members(ACTION),
+        *(await directory.list_retained_members([ACTION]))[ACTION],
         *await directory.list_retained_copies(MESSAGE),
-        *await directory.list_retained_blobs(ACTION),
+        *(await directory.list_retained_blobs([ACTION]))[ACTION],
         *await directory.retained_titles([ACTION]),
         *await directory.copies_of([MESSAGE]),
         *await directory.retention_rules([-CHANNEL]),

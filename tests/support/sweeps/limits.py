@@ -143,7 +143,7 @@ LIMITS = [
         "guilds.guilds require_room_for_guild MAX_GUILDS_PER_BOT", 2, R("create_my_guild", by="bot")
     ),
     Limit(
-        "guilds.members _validate_timeout MAX_TIMEOUT_MS",
+        "guilds.members check_timeout MAX_TIMEOUT_MS",
         5000,
         R("update_guild_member", {"communication_disabled_until": SOON}),
     ),

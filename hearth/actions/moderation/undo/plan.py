@@ -78,10 +78,16 @@ async def plan_steps(
     others = [
         other for other in others if not (other.id in selected_ids or other.undone or other.undoes)
     ]
+    removal_ids = {each.id for each in actions if MembersRemoved in map(type, each.effects)}
+    image_ids = {each.id for each in actions if any(map(_affects_image, each.effects))}
+    members = await metadata.list_retained_members(removal_ids)
+    images = await metadata.list_retained_blobs(removal_ids | image_ids)
     for action in sorted([*actions, *others], key=lambda item: -item.id):
         accept = False
         if action.id in selected_ids and _is_visible(draft, action):
             step = UndoStep(scope, draft, action, later, overwrite=overwrite)
+            step.members = {row.user_id: row.member for row in members[action.id] if row.member}
+            step.images = {row.name: row.asset for row in images[action.id] if row.asset}
             await _revert_action(step)
             ready = any(effect.outlook == "ready" for effect in step.effects)
             if not step.is_hidden:
@@ -122,13 +128,7 @@ def _is_visible(draft: UndoDraft, action: ModeratorAction) -> bool:
 
 
 async def _revert_action(step: UndoStep) -> None:
-    metadata, action = step.scope.runtime.metadata, step.action
-    if any(isinstance(effect, MembersRemoved) for effect in action.effects):
-        retained = await metadata.list_retained_members(action.id)
-        step.members = {item.user_id: item.member for item in retained if item.member}
-    if step.members or any(_affects_image(effect) for effect in action.effects):
-        images = await metadata.list_retained_blobs(action.id)
-        step.images = {image.name: image.asset for image in images if image.asset}
+    action = step.action
     for effect in action.effects:
         await _revert_effect(step, effect)
     if counts := step.draft.message_counts.get(action.id):

@@ -7,7 +7,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.actions.guilds.join import JoinOptions, join_guild
-from hearth.actions.guilds.roles import check_role_change, set_roles
+from hearth.actions.guilds.roles import check_role_change, plan_roles
 from hearth.core.errors import ApiError
 from hearth.core.guilds.members import Member
 from hearth.core.moderation.undo.forms import UndoForm
@@ -119,4 +119,5 @@ async def sync_sso_member(scope: GuildScope, user_id: int, body: MemberSync) -> 
     added, removed = check_role_change(scope, member.roles, after)
     if added or removed:
         scope.reason = ROLES_REASON
-        await set_roles(scope, member, after, added=added, removed=removed)
+        plan = await plan_roles(scope, member, after, added=added, removed=removed)
+        await plan.commit(scope)

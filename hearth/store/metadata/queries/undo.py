@@ -1,6 +1,6 @@
 """SQL queries for moderator actions and their retained data."""
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable, Mapping
 
 from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.guilds.channels import Channel
@@ -169,13 +169,23 @@ class UndoQueries(BaseQueries):
         """Return a guild's webhooks, even if the guild or their channel is deleted."""
         return await self._few(WEBHOOKS, "WHERE guild_id = ? ORDER BY id", guild_id)
 
-    async def list_retained_members(self, action_id: int) -> list[RetainedMember]:
-        """Return the memberships that an action ended, by user ID."""
-        return await self._many(RETAINED_MEMBERS, "WHERE action_id = ? ORDER BY user_id", action_id)
+    async def list_retained_members(
+        self, action_ids: Collection[int]
+    ) -> Mapping[int, list[RetainedMember]]:
+        """Return the memberships that each of these actions ended, by user ID."""
+        return await self._database.query(
+            lambda c: RETAINED_MEMBERS.request_groups(
+                c, "action_id", action_ids, "ORDER BY user_id"
+            )
+        )
 
-    async def list_retained_blobs(self, action_id: int) -> list[RetainedBlob]:
-        """Return the images and files that an action keeps, by name."""
-        return await self._few(RETAINED_BLOBS, "WHERE action_id = ? ORDER BY name", action_id)
+    async def list_retained_blobs(
+        self, action_ids: Collection[int]
+    ) -> Mapping[int, list[RetainedBlob]]:
+        """Return the images and files that each of these actions keeps, by name."""
+        return await self._database.query(
+            lambda c: RETAINED_BLOBS.request_groups(c, "action_id", action_ids, "ORDER BY name")
+        )
 
     async def count_retained_messages(self, action_ids: Iterable[int]) -> dict[int, dict[int, int]]:
         """Return the numbers of retained messages, by action and channel."""
