@@ -5,7 +5,7 @@ from contextlib import AbstractAsyncContextManager
 from msgspec import Struct
 
 from hearth.actions.guilds.bot_removal import plan_bot_cleanup
-from hearth.actions.messages.bulk_delete import channels_active_since, sweep_channel
+from hearth.actions.messages.bulk_delete import AuthorSweeps, channels_active_since
 from hearth.actions.messages.undo import new_moderator_action
 from hearth.actions.threads.purge import ThreadSweep, sweep_threads
 from hearth.core.cluster.partitions import PartitionFilter, partition_of
@@ -318,11 +318,10 @@ async def _run_sweeps(scope: GuildScope, sweeps: list[BanSweep]) -> None:
         user_id = next(id for id in swept_user_ids(message) if id in sweeps_by_user)
         return actions.get(sweeps_by_user[user_id].action_id or 0)
 
-    oldest = min(sweep.oldest for sweep in sweeps)
-    for channel_id in await channels_active_since(scope, oldest):
-        in_channel = [
+    authors = AuthorSweeps(
+        [
             MessageSweep(
-                channel_id=channel_id,
+                channel_id=0,
                 author_id=sweep.user_id,
                 oldest=sweep.oldest,
                 newest=sweep.newest,
@@ -330,6 +329,9 @@ async def _run_sweeps(scope: GuildScope, sweeps: list[BanSweep]) -> None:
             )
             for sweep in sweeps
         ]
-        await sweep_channel(scope, in_channel, action_of)
+    )
+    channel_ids = await channels_active_since(scope, authors.oldest)
+    async for channel_id in authors.iter_channels(scope.runtime, channel_ids):
+        await authors.run(scope, channel_id, action_of)
     titles = [ThreadSweep(s.user_id, s.oldest, s.newest, s.action_id) for s in sweeps]
     await sweep_threads(scope.runtime, scope.guild.id, titles)

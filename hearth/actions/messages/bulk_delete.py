@@ -1,10 +1,12 @@
 """Bulk deletion of messages, by ID or by scanning a channel."""
 
 import asyncio
-from collections.abc import Awaitable, Sequence
+from collections.abc import AsyncIterator, Awaitable, Sequence
+from contextlib import AbstractAsyncContextManager
 from typing import TypeVar
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from hearth.actions.messages.audit import (
     DeletionAudit,
@@ -125,23 +127,31 @@ async def resume_bulk_deletion(scope: GuildScope, body: BulkDeletion) -> None:
 async def _run_deletion(scope: GuildScope, deletion: BulkDeletion) -> int:
     selection, kind, total = deletion.selection, deletion.kind, 0
     action_of = begin_deletion(scope, kind, deletion.target_id, deletion.action_id)
-    for channel_id in selection.channel_ids:
+
+    def audited(channel_id: int) -> AbstractAsyncContextManager[DeletionAudit]:
         options = {"channel_id": str(channel_id)} if kind == AuditAction.MESSAGE_DELETE else None
         draft = AuditDraft(kind, deletion.target_id, options=options)
-        async with audit_deletion(scope, channel_id, draft) as audit:
-            if keys := [(channel_id, id) for id in selection.message_ids]:
+        return audit_deletion(scope, channel_id, draft)
+
+    if selection.message_ids:
+        for channel_id in selection.channel_ids:
+            keys = [(channel_id, id) for id in selection.message_ids]
+            async with audited(channel_id) as audit:
                 await scope.runtime.log.preload(scope.guild.id, keys)
                 targets = decode_messages(scope.runtime.log.get_many(keys))
                 total += len(await delete_with_undo(scope, channel_id, targets, action_of, audit))
-            else:
-                sweep = MessageSweep(
-                    channel_id=channel_id,
-                    author_id=selection.author_id,
-                    oldest=selection.oldest,
-                    newest=deletion.action_id if is_retry(scope) else MAX_ID,
-                    action_id=deletion.action_id,
-                )
-                total += await sweep_channel(scope, [sweep], action_of, audit)
+        return total
+    sweep = MessageSweep(
+        channel_id=0,
+        author_id=selection.author_id,
+        oldest=selection.oldest,
+        newest=deletion.action_id if is_retry(scope) else MAX_ID,
+        action_id=deletion.action_id,
+    )
+    sweeps = AuthorSweeps([sweep])
+    async for channel_id in sweeps.iter_channels(scope.runtime, selection.channel_ids):
+        async with audited(channel_id) as audit:
+            total += await sweeps.run(scope, channel_id, action_of, audit)
     return total
 
 
@@ -198,30 +208,48 @@ async def channels_active_since(scope: GuildScope, oldest: int) -> list[int]:
     return [*dict.fromkeys([*snapshot.channels, *snapshot.threads, *archived, *deleted])]
 
 
-async def sweep_channel(
-    scope: GuildScope,
-    sweeps: Sequence[MessageSweep],
-    action_of: UndoActionResolver,
-    audit: DeletionAudit | None = None,
-) -> int:
-    """Run the sweeps of different authors in one channel, and count the deleted messages."""
-    channel_id = sweeps[0].channel_id
-    oldest = min(sweep.oldest for sweep in sweeps)
-    by_author = {sweep.author_id: sweep for sweep in sweeps}
-    log, count = scope.runtime.log, 0
-    await log.load_heads([channel_id])
-    last = log.last_id(channel_id)
-    before = 0 if last is None else last + 1
-    while before > oldest:
-        page = decode_messages(await log.page(channel_id, PAGE_SIZE, before=before))
-        targets = [
-            message
-            for message in page
-            if any(
-                by_author[id].matches(message) for id in swept_user_ids(message) if id in by_author
-            )
-        ]
-        count += len(await delete_with_undo(scope, channel_id, targets, action_of, audit))
-        before = page[-1].id if page else 0
-    await record_missed_sweeps(scope.runtime, sweeps)
-    return count
+class AuthorSweeps:
+    """The sweeps of different authors, which are the same in each channel."""
+
+    def __init__(self, sweeps: Sequence[MessageSweep]) -> None:
+        """The sweeps' own `channel_id` is ignored."""
+        self._by_author = {sweep.author_id: sweep for sweep in sweeps}
+        self.oldest = min(sweep.oldest for sweep in sweeps)
+
+    async def iter_channels(
+        self, runtime: Runtime, channel_ids: Sequence[int]
+    ) -> AsyncIterator[int]:
+        """Yield the channels with messages that are new enough, or with gaps that may hide some."""
+        log = runtime.log
+        await log.load_heads(channel_ids)
+        for channel_id in channel_ids:
+            await runtime.load.yield_if_due(low_priority=False)
+            await log.load_heads([channel_id])  # A cluster's cache may have dropped it since.
+            if (log.last_id(channel_id) or 0) >= self.oldest or log.gaps(channel_id):
+                yield channel_id
+
+    async def run(
+        self,
+        scope: GuildScope,
+        channel_id: int,
+        action_of: UndoActionResolver,
+        audit: DeletionAudit | None = None,
+    ) -> int:
+        """Delete the authors' messages in a channel, and count them."""
+        log, count = scope.runtime.log, 0
+        await log.load_heads([channel_id])
+        last = log.last_id(channel_id)
+        before = 0 if last is None else last + 1
+        while before > self.oldest:
+            page = decode_messages(await log.page(channel_id, PAGE_SIZE, before=before))
+            if targets := [*filter(self._matches, page)]:
+                count += len(await delete_with_undo(scope, channel_id, targets, action_of, audit))
+            before = page[-1].id if page else 0
+        if log.gaps(channel_id):
+            own = [replace(sweep, channel_id=channel_id) for sweep in self._by_author.values()]
+            await record_missed_sweeps(scope.runtime, own)
+        return count
+
+    def _matches(self, message: Message) -> bool:
+        sweeps = map(self._by_author.get, swept_user_ids(message))
+        return any(sweep is not None and sweep.matches(message) for sweep in sweeps)

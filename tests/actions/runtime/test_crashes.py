@@ -327,7 +327,7 @@ async def test_a_repeated_request_is_audited_once(app: AppHarness, change: str) 
 
 
 @pytest.mark.parametrize("change", ["cleanup", "webhook cleanup"])
-@pytest.mark.parametrize("point", [(bulk_delete, "sweep_channel"), (Runtime, "append")])
+@pytest.mark.parametrize("point", [(bulk_delete.AuthorSweeps, "run"), (Runtime, "append")])
 async def test_a_cleanup_is_not_resumed_after_an_undo(
     app: AppHarness, change: str, point: Any
 ) -> None:
