@@ -165,6 +165,7 @@ add("look_up_search_users no match", query={"query": NO_MATCH, **IN_GUILD})
 add("ban_user_from_guild with deletion", {"delete_message_seconds": WEEK_S}, given="member_message")
 add("list_guild_audit_log_entries rare action", query={"action_type": 1})
 add("list_guild_audit_log_entries rare target", query={"action_type": 25, "target_id": "{user}"})
+add("get_pending_retention with a rule", given="lax_rule")
 add("delete_guild_member old", user_id="{old_member}")
 add("delete_guild_member regular", user_id="{regular}")
 

@@ -15,9 +15,9 @@ from hearth.actions.messages.copy_sync import replace_message
 from hearth.actions.messages.lost import record_missed_sweeps
 from hearth.actions.messages.orphans import delete_orphans, find_orphan_aggregate
 from hearth.actions.messages.render import decode_messages
-from hearth.actions.moderation.retention.exemptions import is_paused
+from hearth.actions.moderation.retention.exemptions import find_paused
 from hearth.actions.moderation.retention.review import review_waiting_rules
-from hearth.actions.moderation.retention.scan import ChannelExpiry, iter_channels
+from hearth.actions.moderation.retention.scan import ChannelExpiry, iter_channel_pages
 from hearth.actions.threads.purge import ThreadSweep, remove_thread
 from hearth.core.batches import batched
 from hearth.core.errors import UNAUTHORIZED, ApiError
@@ -85,22 +85,16 @@ async def delete_expired(runtime: Runtime) -> None:
     for rule in {rule.target_id: rule for rule in (*server, *led)}.values():
         if not (rule.enforced.message_days or rule.enforced.file_days):
             continue
-        async for channel in iter_channels(
+        async for page in iter_channel_pages(
             runtime,
             rule.guild_id,
             rule.channel_id,
             runtime.jobs.partitions,
             include_dms=rule.limits.include_dms,
         ):
-            if rule.target_id == channel.guild_id and exempt & rule_targets(channel):
-                continue
-            expiry = ChannelExpiry(
-                channel, [rule], runtime.wall_ms(), runtime.expiry_clock.now_ms()
-            )
-            try:
-                await _sweep_channel(runtime, expiry)
-            except ApiError as exc:  # On a full disk, deletions in other channels can free space.
-                logger.warning("retention delayed channel=%d code=%d", channel.id, exc.error.code)
+            for channel in page:
+                if rule.target_id != channel.guild_id or not exempt & rule_targets(channel):
+                    await _enforce_in_channel(runtime, rule, channel)
     for id in await unknown_channels(runtime, [*await runtime.metadata.markers(ORPHAN_MARKER)]):
         await _sweep_orphan(runtime, id)
     for rule in led:
@@ -110,6 +104,14 @@ async def delete_expired(runtime: Runtime) -> None:
 
 
 # On a crash: a job repeats the step.
+async def _enforce_in_channel(runtime: Runtime, rule: RetentionRule, channel: Channel) -> None:
+    expiry = ChannelExpiry(channel, [rule], runtime.wall_ms(), runtime.expiry_clock.now_ms())
+    try:
+        await _sweep_channel(runtime, expiry)
+    except ApiError as exc:  # On a full disk, deletions in other channels can free space.
+        logger.warning("retention delayed channel=%d code=%d", channel.id, exc.error.code)
+
+
 async def _sweep_channel(runtime: Runtime, expiry: ChannelExpiry) -> None:
     params = {"channel_id": expiry.channel.id}
     async for messages in expiry.iter_batches(runtime):
@@ -197,5 +199,6 @@ async def _load_expiry(scope: ChannelScope) -> ChannelExpiry:
 
 async def _current_expiry(runtime: Runtime, channel: Channel) -> ChannelExpiry:
     """Read the rules again, so that an edit stops a running sweep."""
-    rules = [] if await is_paused(runtime, channel) else await load_channel_rules(runtime, channel)
+    is_paused = bool(await find_paused(runtime, [channel]))
+    rules = [] if is_paused else await load_channel_rules(runtime, channel)
     return ChannelExpiry(channel, rules, runtime.wall_ms(), runtime.expiry_clock.now_ms())

@@ -1,5 +1,6 @@
 """Finds the messages that a pin or a hold exempts from retention rules."""
 
+import asyncio
 from collections.abc import Collection
 
 from msgspec import Struct
@@ -39,15 +40,18 @@ async def import_deadlines(runtime: Runtime) -> dict[int, int]:
     return {id: until_ms for id, until_ms in deadlines.items() if until_ms > clock.now_ms()}
 
 
-async def is_paused(runtime: Runtime, channel: Channel) -> bool:
-    """Return whether a channel, its guild or a thread's parent is on hold or newly imported."""
-    ids = {channel.id, (channel.is_thread and channel.parent_id) or channel.id}
-    now_ms = runtime.expiry_clock.now_ms()
-    return bool(
-        await runtime.metadata.filter_held("channel", ids, now_ms)
-        or await runtime.metadata.filter_held("guild", [channel.guild_id or 0], now_ms)
-        or channel.guild_id in await import_deadlines(runtime)
-    )
+async def find_paused(runtime: Runtime, channels: Collection[Channel]) -> set[int]:
+    """Return the channels that are on hold or newly imported, also through a guild or a parent."""
+    filter_held, now_ms = runtime.metadata.filter_held, runtime.expiry_clock.now_ms()
+    parent_ids = {each.id: (each.is_thread and each.parent_id) or each.id for each in channels}
+    held = await filter_held("channel", {*parent_ids, *parent_ids.values()}, now_ms)
+    guild_ids = await filter_held("guild", {each.guild_id or 0 for each in channels}, now_ms)
+    guild_ids.update(await import_deadlines(runtime))
+    return {
+        each.id
+        for each in channels
+        if each.id in held or parent_ids[each.id] in held or each.guild_id in guild_ids
+    }
 
 
 async def load_exemptions(
@@ -68,10 +72,14 @@ async def load_exemptions(
         pinned.update(id for _, id in await runtime.log.pins(channel_id))
     # Holds are read last, because unpinning writes its hold first.
     filter_held = runtime.metadata.filter_held
-    posts |= await filter_held("pinned_post", channel_ids, wall_ms)
-    pinned |= await filter_held("pin", locations, wall_ms)
+    held_posts, held_pins, held = await asyncio.gather(
+        filter_held("pinned_post", channel_ids, wall_ms),
+        filter_held("pin", locations, wall_ms),
+        filter_held("message", locations, wall_ms),
+    )
+    posts |= held_posts
+    pinned |= held_pins
     pinned |= {id for id, channel_id in locations.items() if channel_id in posts}
-    held = await filter_held("message", locations, wall_ms)
     held_channels = await filter_held("channel", channel_ids, wall_ms) if copies else ()
     for copy in sorted(copies, key=lambda copy: copy.id, reverse=True):
         # An undo can bring back a pinned copy that a moderator deleted.

@@ -7,12 +7,12 @@ clear one.
 import time
 from collections.abc import Iterable
 
-from hearth.actions.moderation.retention.exemptions import import_deadlines, is_paused
+from hearth.actions.moderation.retention.exemptions import find_paused, import_deadlines
 from hearth.actions.moderation.retention.scan import (
     PREVIEW_TIMEOUT_S,
     ChannelExpiry,
     count_channel,
-    iter_channels,
+    iter_channel_pages,
 )
 from hearth.core.ids import MAX_ID
 from hearth.core.moderation.retention.forms import RetentionPreview
@@ -53,18 +53,22 @@ async def count_pending(runtime: Runtime, guild_ids: Iterable[int | None]) -> Re
             if guild_id
             else metadata.led_retention_rules(None)
         )
+        if not rules:
+            continue
         current = [rule.projected(rule.enforced, at_ms) for rule in rules]
         final = [rule.projected(rule.limits, at_ms) for rule in rules]
         counts.audit_log_entries += await _count_entries(runtime, guild_id, final, at_ms)
         counts.audit_log_entries -= await _count_entries(runtime, guild_id, current, at_ms)
-        async for channel in iter_channels(runtime, guild_id):
-            if covering := select_rules(final, channel):
-                active = [] if await is_paused(runtime, channel) else select_rules(current, channel)
-                expiry = ChannelExpiry(channel, covering, at_ms, MAX_ID)
-                baseline = ChannelExpiry(channel, active, at_ms, now_ms)
-                await count_channel(runtime, counts, deadline, expiry, baseline)
-            if counts.partial:
-                return counts
+        async for page in iter_channel_pages(runtime, guild_id):
+            paused_ids = await find_paused(runtime, page)
+            for channel in page:
+                if covering := select_rules(final, channel):
+                    active = [] if channel.id in paused_ids else select_rules(current, channel)
+                    expiry = ChannelExpiry(channel, covering, at_ms, MAX_ID)
+                    baseline = ChannelExpiry(channel, active, at_ms, now_ms)
+                    await count_channel(runtime, counts, deadline, expiry, baseline)
+                if counts.partial:
+                    return counts
     return counts
 
 

@@ -131,21 +131,20 @@ class ChannelExpiry:
             after = ids[-1]
 
 
-async def iter_channels(
+async def iter_channel_pages(
     runtime: Runtime,
     guild_id: int | None,
     channel_id: int | None = None,
     partitions: PartitionFilter = None,
     *,
     include_dms: bool = True,
-) -> AsyncIterator[Channel]:
+) -> AsyncIterator[list[Channel]]:
     """Yield a channel with its threads, or all those of a guild or of the server."""
     after = 0
     while page := await runtime.metadata.channels_under_rule(
         guild_id, channel_id, include_dms, partitions, after, PAGE_SIZE
     ):
-        for channel in page:
-            yield channel
+        yield page
         after = page[-1].id
 
 
@@ -158,14 +157,15 @@ async def count_expired(
     preview = RetentionPreview(
         audit_log_entries=await runtime.metadata.count_old_audit_entries(rule.guild_id, before)
     )
-    async for channel in iter_channels(
+    async for page in iter_channel_pages(
         runtime, rule.guild_id, rule.channel_id, include_dms=rule.limits.include_dms
     ):
-        rules = select_rules([rule, *related], channel)
-        expiry = ChannelExpiry(channel, rules, rule.clock_ms, rule.clock_ms)
-        await count_channel(runtime, preview, deadline, expiry)
-        if preview.partial:
-            break
+        for channel in page:
+            rules = select_rules([rule, *related], channel)
+            expiry = ChannelExpiry(channel, rules, rule.clock_ms, rule.clock_ms)
+            await count_channel(runtime, preview, deadline, expiry)
+            if preview.partial:
+                return preview
     return preview
 
 
