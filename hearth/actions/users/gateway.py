@@ -20,6 +20,7 @@ from hearth.core.users.gateway import (
 )
 from hearth.core.users.subscriptions import LARGE_GUILD_THRESHOLD
 from hearth.core.voice.soundboard import SoundObject, sound_object
+from hearth.runtime.channel_lists import locate_channels
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.scopes import BotScope, GuildScope, PublicScope
 
@@ -238,9 +239,9 @@ class LastMessages(Struct, kw_only=True):
 async def request_last_messages(scope: GuildScope, body: RequestLastMessages) -> LastMessages:
     """Return the newest message of each channel whose history the caller can read."""
     messages: list[MessageObject] = []
-    for channel_id in dict.fromkeys(body.channel_ids):
-        if channel_id not in scope.snapshot.channels:
-            continue
+    channel_ids = [id for id in dict.fromkeys(body.channel_ids) if id in scope.snapshot.channels]
+    await locate_channels(scope.runtime, channel_ids)
+    for channel_id in channel_ids:
         params = {"channel_id": channel_id}
         with suppress(ApiError):
             messages += await dispatch(

@@ -17,6 +17,7 @@ from hearth.core.messages.models import (
 from hearth.core.operations import operation
 from hearth.core.rate_limits import Rate
 from hearth.core.serialization import Snowflake
+from hearth.runtime.channel_lists import load_channels
 from hearth.runtime.dispatch import PEER_TIMEOUT_S, dispatch
 from hearth.runtime.scopes import HumanScope
 
@@ -54,6 +55,7 @@ async def list_message_previews(scope: HumanScope, body: PreviewsForm) -> list[P
     runtime = scope.runtime
     batches: dict[object, tuple[int, list[PreviewRequest]]] = {}
     unlocated: list[PreviewObject] = []
+    await load_channels(runtime, [requested.channel_id for requested in body.channels])
     for requested in body.channels:
         try:
             if aggregate_id := await runtime.aggregate_id_of(requested.channel_id):

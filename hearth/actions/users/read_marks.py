@@ -1,20 +1,19 @@
 """Stores the read marks that clients have held back, with one call and one write per leader."""
 
 import asyncio
-from collections.abc import Iterable, Sequence
-from contextlib import suppress
+from collections.abc import Iterable
 
 from msgspec import Struct
 
 from hearth.actions.messages.consumers.unread import catch_up
 from hearth.actions.users.mention_counts import count_mentions, load_user_state
-from hearth.core.batches import batched
 from hearth.core.errors import ApiError
 from hearth.core.messages.events import MessageAck
 from hearth.core.operations import SYSTEM, Principal, operation
 from hearth.core.rate_limits import Rate
 from hearth.core.users.models import ReadState
 from hearth.runtime.aggregate import Aggregate
+from hearth.runtime.channel_lists import load_channels, locate_channels
 from hearth.runtime.dispatch import PEER_TIMEOUT_S, dispatch
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildLeaderScope, MessageScope
@@ -23,9 +22,6 @@ ACK_RATE = Rate(60, per=10)
 
 SLICE_SIZE = 32
 """Marks per event loop iteration, so that a batch delays no message."""
-
-READ_BATCH_SIZE = 250
-"""Channels or archived threads per query."""
 
 
 class ReadMark(Struct, frozen=True, gc=False, array_like=True):
@@ -54,7 +50,7 @@ async def save_read_marks(runtime: Runtime, marks: Iterable[ReadMark]) -> set[Re
     batches: dict[object, tuple[int, list[ReadMark]]] = {}
     failed = set[ReadMark]()
     marks = list(marks)
-    await _locate_channels(runtime, marks)
+    await locate_channels(runtime, [mark.channel_id for mark in marks])
     for mark in marks:
         try:
             if aggregate_id := await runtime.aggregate_id_of(mark.channel_id):
@@ -76,29 +72,6 @@ async def save_read_marks(runtime: Runtime, marks: Iterable[ReadMark]) -> set[Re
     return failed.union(*await asyncio.gather(*(send(*batch) for batch in batches.values())))
 
 
-async def _locate_channels(runtime: Runtime, marks: Sequence[ReadMark]) -> None:
-    """Cache the aggregates of the marks' channels. Lookups that start together share a query."""
-    channel_ids = {mark.channel_id for mark in marks}
-    unknown = [id for id in channel_ids if runtime.cached_aggregate_id_of(id) is None]
-    for batch in batched(unknown, READ_BATCH_SIZE):
-        await asyncio.gather(*map(runtime.aggregate_id_of, batch), return_exceptions=True)
-
-
-async def _load_threads(runtime: Runtime, marks: Sequence[ReadMark]) -> None:
-    """Load the marks' archived threads in batches. Each mark's check would load its own."""
-    await _locate_channels(runtime, marks)
-    by_aggregate: dict[int, list[int]] = {}
-    for mark in marks:
-        if aggregate_id := runtime.cached_aggregate_id_of(mark.channel_id):
-            by_aggregate.setdefault(aggregate_id, []).append(mark.channel_id)
-    for aggregate_id, channel_ids in by_aggregate.items():
-        if len(channel_ids) > 1 and runtime.leads(aggregate_id):
-            with suppress(ApiError):  # Each mark's check then meets the error itself.
-                aggregate = await runtime.load_aggregate(aggregate_id)
-                for batch in batched(channel_ids, READ_BATCH_SIZE):
-                    await runtime.archived_threads.load(aggregate, *batch)
-
-
 @operation(rate=ACK_RATE, bucket="ack_message")
 async def check_read_mark(scope: MessageScope) -> int:
     """Pass the checks and the rate limit of ack_message, and return the aggregate's ID."""
@@ -112,7 +85,7 @@ async def store_read_marks(scope: GuildLeaderScope, body: ReadMarkBatch) -> list
     runtime = scope.runtime
     allowed: dict[ReadMark, int] = {}
     failed: list[ReadMark] = []
-    await _load_threads(runtime, body.marks)
+    await load_channels(runtime, [mark.channel_id for mark in body.marks])
     for count, mark in enumerate(body.marks, 1):
         caller = Principal(kind="user", user_id=mark.user_id)
         try:

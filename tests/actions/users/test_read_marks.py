@@ -189,17 +189,34 @@ async def test_posting_after_mark_unread_reads_the_channel(app: AppHarness, is_f
     assert await stored(app) == {TEXT: int(sent["id"])}
 
 
-async def test_archived_threads_are_read_in_one_query(
-    app: AppHarness, monkeypatch: pytest.MonkeyPatch
-):
+async def start_unloaded_threads(app: AppHarness) -> list[int]:
     thread_ids = [await start_thread(app) for _ in range(3)]
     for thread_id in thread_ids:
         await app.call("update_channel", ANN, {"archived": True}, channel_id=thread_id)
     for _ in range(2):
         app.leader.archived_threads.unload([await app.leader.load_aggregate(GUILD)])
         app.clock.seconds += 3600
+    return thread_ids
+
+
+async def test_archived_threads_are_read_in_one_query(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch
+):
+    thread_ids = await start_unloaded_threads(app)
     read = AsyncMock(wraps=app.leader.metadata.threads)
     monkeypatch.setattr(app.leader.metadata, "threads", read)
     assert not await save_read_marks(app.leader, [ReadMark(CAT, id, id, None) for id in thread_ids])
     assert await stored(app, CAT) == {id: id for id in thread_ids}
+    assert read.await_count == 1
+
+
+async def test_previews_read_their_archived_threads_in_one_query(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch
+):
+    thread_ids = await start_unloaded_threads(app)
+    read = AsyncMock(wraps=app.leader.metadata.threads)
+    monkeypatch.setattr(app.leader.metadata, "threads", read)
+    app.entry = app.leader
+    body = {"channels": [{"channel_id": id} for id in thread_ids]}
+    await app.call("list_message_previews", CAT, body)
     assert read.await_count == 1

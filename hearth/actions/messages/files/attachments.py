@@ -1,5 +1,6 @@
 """Receiving uploads, attaching them to messages, and refreshing attachment URLs."""
 
+import asyncio
 import mimetypes
 import re
 from collections.abc import (
@@ -403,11 +404,12 @@ async def require_caller_quota(scope: GuildScope, size: int) -> list[StorageQuot
 @operation("POST", "/attachments/refresh-urls", rate=Rate(20, per=10), extension=True)
 async def refresh_attachment_urls(scope: UserScope, body: RefreshUrls) -> RefreshedUrls:
     """Return freshly signed URLs for attachments that the caller can see."""
+    urls = body.attachment_urls
+    # Reads that start together share a batch.
+    refreshed = await asyncio.gather(*(_refresh_url(scope, url) for url in urls))
+    pairs = zip(urls, refreshed, strict=True)
     return RefreshedUrls(
-        refreshed_urls=[
-            RefreshedUrl(original=url, refreshed=await _refresh_url(scope, url))
-            for url in body.attachment_urls
-        ]
+        refreshed_urls=[RefreshedUrl(original=old, refreshed=new) for old, new in pairs]
     )
 
 
