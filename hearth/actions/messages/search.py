@@ -30,7 +30,7 @@ from hearth.core.messages.search.models import (
     SearchResultsObject,
 )
 from hearth.core.operations import SYSTEM, operation
-from hearth.core.permissions import P
+from hearth.core.permissions import P, has_permission
 from hearth.core.rate_limits import Rate
 from hearth.core.threads.access import can_view_private_threads, visible_threads
 from hearth.core.threads.events import render_thread
@@ -57,12 +57,13 @@ async def searchable_channel_ids(
     scope: GuildScope, only: Sequence[int] | None, *, include_nsfw: bool
 ) -> list[int]:
     """Return the channels and threads whose history the caller may read, or those in `only`."""
+    snapshot, member, wall_ms = scope.snapshot, scope.member, scope.runtime.wall_ms()
+    reading = P.READ_MESSAGE_HISTORY
     channels = [
         channel
-        for channel in scope.snapshot.channels.values()
+        for channel in snapshot.channels.values()
         if (include_nsfw or not channel.nsfw)
-        and scope.permissions_in(channel) & P.READ_MESSAGE_HISTORY
-        and scope.has_message_access(channel)
+        and (member is None or has_permission(snapshot, member, channel, reading, wall_ms))
     ]
     ids = [channel.id for channel in channels]
     requested = None if only is None else set(only)

@@ -40,10 +40,10 @@ def name_condition(
             break
         first = max(rows[-1][0], first + 1)  # The last ID can have more rows.
     among, value = connection.in_condition(id, ids)
-    likes = " AND ".join([f"lower({column}) LIKE ? ESCAPE '!'"] * len(folded_terms))
+    likes = " AND ".join([connection.like(column)] * len(folded_terms))
     return f"({likes} OR {among})", [*map(like_pattern, folded_terms), value]
 
 
 def like_pattern(text: str) -> str:
-    """Return the pattern for `LIKE ? ESCAPE '!'` that finds `text` anywhere."""
+    """Return the pattern for `SqlConnection.like` that finds `text` anywhere."""
     return f"%{text.replace('!', '!!').replace('%', '!%').replace('_', '!_')}%"

@@ -123,6 +123,13 @@ class SqlConnection(Protocol):
         """Return a subquery with these columns of equal length, and its parameters."""
         ...
 
+    def like(self, column: str) -> str:
+        """Return the condition that a text matches a lowercase pattern, in any ASCII case.
+
+        The pattern is a parameter, and `!` is its escape character.
+        """
+        ...
+
     def non_ascii(self, column: str) -> str:
         """Return the condition that a text has characters outside ASCII."""
         ...

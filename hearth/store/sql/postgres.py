@@ -137,6 +137,9 @@ class PostgresConnection:
         chosen = ", ".join(f"unnest(?::bigint[]) AS {name}" for name in columns)
         return f"(SELECT {chosen})", [_array(column) for column in columns.values()]
 
+    def like(self, column: str) -> str:
+        return f"lower({column}) LIKE ? ESCAPE '!'"
+
     def non_ascii(self, column: str) -> str:
         return f"octet_length({column}) > length({column})"
 

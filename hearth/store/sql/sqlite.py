@@ -160,6 +160,9 @@ class SqliteConnection:
         # Without a limit, SQLite would parse the JSON again for each row that is joined to it.
         return f"(SELECT {', '.join(chosen)} FROM json_each(?) LIMIT -1)", [rows]  # noqa: S608
 
+    def like(self, column: str) -> str:
+        return f"{column} LIKE ? ESCAPE '!'"  # It ignores case. `lower` would double a scan's time.
+
     def non_ascii(self, column: str) -> str:
         return f"length(CAST({column} AS BLOB)) > length({column})"
 

@@ -33,7 +33,7 @@ def _match_names(
     """
     names = [*_NAMES, "m.nick"] if are_members else _NAMES
     columns, pattern = ["u.id", *names], like_pattern(folded)
-    contains = " OR ".join(f"lower({name}) LIKE ? ESCAPE '!'" for name in names)
+    contains = " OR ".join(map(connection.like, names))
     equals = " OR ".join(f"lower({name}) = ?" for name in names)
     # A username is unique, so it must get past any number of equal display names.
     order = (
