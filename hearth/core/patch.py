@@ -32,6 +32,7 @@ def diff_fields(
 ) -> list[FieldChange]:
     """Return the differences between two objects in `fields`. One of them may be None."""
     return [
-        FieldChange(name, getattr(before, name, None), getattr(after, name, None))
+        FieldChange(name, old, new)
         for name in fields
+        if (old := getattr(before, name, None)) != (new := getattr(after, name, None))
     ]

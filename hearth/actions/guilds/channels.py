@@ -495,9 +495,7 @@ def channel_lifecycle_audit(before: Channel | None, after: Channel | None) -> Au
 def update_audits(before: Channel, after: Channel) -> list[AuditDraft]:
     """Return the audit entry for changed fields of a channel, or nothing."""
     changed = [change for change in _audit_changes(before, after) if change.is_changed]
-    changed += [
-        change for change in diff_fields(before, after, ARCHIVE_FIELDS) if change.is_changed
-    ]
+    changed += diff_fields(before, after, ARCHIVE_FIELDS)
     return [AuditDraft(AuditAction.CHANNEL_UPDATE, after.id, changed)] if changed else []
 
 
