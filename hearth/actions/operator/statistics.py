@@ -342,7 +342,7 @@ async def measure_guild(scope: OperatorScope, body: GuildSelector) -> GuildUsage
         before = None if last is None else last + 1
         while before is not None:
             page = await runtime.log.page(channel_id, PAGE_SIZE, before=before)
-            more, before = await asyncio.to_thread(_measure_page, page)
+            more, before = _measure_page(page)
             count, size = count + len(page), size + more
     return GuildUsage(str(row.id), row.name, count, size, row.files, row.file_bytes)
 
