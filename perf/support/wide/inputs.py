@@ -105,6 +105,8 @@ add("guild_search|global_search with many filters", query=FILTERS)
 add("guild_search in many posts", query={"channel_id": [Many(400, "archived_threads")]})
 add("guild_search|global_search for a common word", query={"content": "{word}"}, by="busy")
 add("look_up_search_users for a common word", query={"query": "{word}"}, by="busy")
+for _name in ("look_up_search_users", "search_guild_members", "search_my_guilds_members"):
+    add(f"{_name} for one letter", query={"query": "e"}, by="busy")
 add("look_up_search_users without a match", query={"query": "zzzzqq"}, by="busy")
 
 # Channels and roles
@@ -171,7 +173,7 @@ add("prune_guild with roles", {"include_roles": _roles()})
 
 # Settings
 MUTED = {"channel_overrides": {Many(400, "channels"): {"muted": True}}}
-MUTED_POSTS = {"channel_overrides": {Many(4000, "archived_threads"): {"muted": True}}}
+MUTED_POSTS = {"channel_overrides": {Many(1000, "archived_threads"): {"muted": True}}}
 GUILDS = [Many(20, "other_guilds")]
 
 add("update_notification_settings of many channels", MUTED)
@@ -195,10 +197,17 @@ GRANTS = [Many(100, "crowd", lambda id: {"id": id, "type": 2, "permission": True
 add("bulk_set_application_commands of many", COMMANDS, **OF_BOT)
 add("set_guild_application_command_permissions of many", {"permissions": GRANTS}, **OF_BOT)
 
-_WITH_FILES = Request("create_message", TEXT, file="files[{}]")
+WITH_FILES = Request("create_message", TEXT, file="files[{}]")
 FILE_INPUTS = {
-    "create_message with a photo": (_WITH_FILES, files.photo),
-    "create_message with many photos": (_WITH_FILES, files.album),
-    "create_message with a big file": (_WITH_FILES, files.archive),
+    "create_message with a photo": (WITH_FILES, files.photo),
+    "create_message with many photos": (WITH_FILES, files.album),
+    "create_message with a big file": (WITH_FILES, files.archive),
 }
 """Requests, and the functions that create their files."""
+
+DOWNLOADS = {
+    "download a big file": (files.archive, ""),
+    "download a photo": (files.photo, ""),
+    "download a photo's preview": (files.photo, "&format=webp&width=1024&height=1024"),
+}
+"""Attachments, which no operation serves: a message's files, and further query parameters."""

@@ -25,6 +25,11 @@ async def kick(tenant: Tenant) -> Any:
     return listed["actions"][0]
 
 
+async def imported_guild(tenant: Tenant) -> int:
+    await tenant.get("author")
+    return await tenant.id("guild")
+
+
 async def top_role(tenant: Tenant) -> str:
     roles = await tenant.call("list_guild_roles")
     return next(role["id"] for role in roles if role["name"] == "top")
@@ -32,7 +37,7 @@ async def top_role(tenant: Tenant) -> str:
 
 WIDE_RECIPES = {
     **GROWTH_RECIPES,
-    **{each.__name__: each for each in (word, kicked_member, kick, top_role)},
+    **{each.__name__: each for each in (word, kicked_member, kick, imported_guild, top_role)},
     "promoted_bot": after(
         "bot", "add_guild_member_role", by="owner", user_id="{bot}", role_id="{top_role}"
     ),

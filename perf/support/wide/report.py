@@ -14,6 +14,7 @@ RANKINGS: dict[str, Measure] = {
     "Growth in CPU": lambda row: row.cpu_growth,
     "Growth in memory": lambda row: row.memory_growth,
     "Longest stall": lambda row: row.stall_ms,
+    "Further SQL statements": lambda row: row.large.statements - row.usual.statements,
 }
 
 
@@ -28,7 +29,8 @@ def format_row(row: Row) -> str:
     usual, large = row.usual, row.large
     cpu = f"CPU {usual.cpu_ms:6.0f} → {large.cpu_ms:6.0f} ms {row.cpu_growth:5.1f}×"
     memory = f"memory {usual.memory_mb:4.0f} → {large.memory_mb:4.0f} MB {row.memory_growth:4.1f}×"
-    return f"  {cpu}  {memory}  stall {row.stall_ms:4.0f} ms  {row.name}"
+    sql = f"SQL {usual.statements:4} → {large.statements:5}"
+    return f"  {cpu}  {memory}  stall {row.stall_ms:4.0f} ms  {sql}  {row.name}"
 
 
 def format_rankings(rows: Rows, count: int) -> Iterator[str]:

@@ -1,17 +1,19 @@
 """The cases of the REST API, and of the operations behind the operator's console."""
 
 import json
-from collections.abc import Callable, Iterator
+from collections.abc import AsyncIterator, Callable, Iterator
 from functools import partial
 from typing import Any
+from urllib.parse import urlsplit
 
 import aiohttp
 
+from hearth.core.messages.files.blobs import CHUNK_BYTES
 from hearth.core.operations import OPERATIONS
 from hearth.net.admin_client import send_admin_request
 from perf.support.harness import BenchmarkError
 from perf.support.wide import files
-from perf.support.wide.inputs import FILE_INPUTS, INPUTS
+from perf.support.wide.inputs import DOWNLOADS, FILE_INPUTS, INPUTS, WITH_FILES
 from perf.support.wide.templates import Filler
 from perf.support.wide.world import Call, Case, World
 from tests.support.growth.cases import all_cases
@@ -29,6 +31,8 @@ def list_rest_cases() -> Iterator[Case]:
         yield Case(label, partial(_prepare, request, files.icon))
     for label, (request, create_files) in FILE_INPUTS.items():
         yield Case(label, partial(_prepare, request, create_files))
+    for label, (create_files, query) in DOWNLOADS.items():
+        yield Case(label, partial(_prepare_download, create_files, query))
 
 
 def list_console_cases() -> Iterator[Case]:
@@ -39,8 +43,17 @@ def list_console_cases() -> Iterator[Case]:
 
 
 async def _fill(request: Request, world: World) -> dict[str, Any]:
-    await world.tenant.prepare(request)
-    return await world.filler.fill(request.parts)
+    await world.tenant.id(request.by)
+    parts = await world.filler.fill(request.parts)
+    for kind in request.given:
+        await world.tenant.get(kind)
+    return parts
+
+
+async def _stream(content: bytes) -> AsyncIterator[bytes]:
+    """Yield a file in chunks. The socket's copy of all of it would count as the server's memory."""
+    for start in range(0, len(content), CHUNK_BYTES):
+        yield content[start : start + CHUNK_BYTES]
 
 
 async def _prepare(request: Request, create_files: Files, world: World) -> Call:
@@ -57,13 +70,21 @@ async def _prepare(request: Request, create_files: Files, world: World) -> Call:
     if request.file:
         data = form = aiohttp.FormData({"payload_json": json.dumps(parts["body"])})
         for index, file in enumerate(create_files(world.filler)):
-            form.add_field(request.file.format(index), file.content, filename=file.name)
+            form.add_field(request.file.format(index), _stream(file.content), filename=file.name)
     elif operation.body is not None:
         data = json.dumps(parts["body"]).encode()
         headers["Content-Type"] = "application/json"
     path = f"/api/v10{operation.path.format_map(parts['path'])}"
     send = partial(world.browser.request, operation.method, path)
     return partial(send, params=query, data=data, headers=headers)
+
+
+async def _prepare_download(create_files: Files, query: str, world: World) -> Call:
+    upload = await _prepare(WITH_FILES, create_files, world)
+    await world.clients.run(upload())
+    newest, *_ = await world.tenant.call("list_messages")
+    url = urlsplit(newest["attachments"][0]["proxy_url"])
+    return partial(world.browser.request, "GET", f"{url.path}?{url.query}{query}")
 
 
 async def _prepare_for_operator(request: Request, world: World) -> Call:

@@ -19,6 +19,8 @@ class Cost(NamedTuple):
     """The peak, above the level before."""
     stall_ms: float = 0.0
     """The longest time for which the event loop, or a page's main thread, did nothing else."""
+    statements: int = 0
+    """The number of SQL statements."""
 
 
 class Row(NamedTuple):

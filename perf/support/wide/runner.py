@@ -4,6 +4,7 @@ import asyncio
 import gc
 import random
 import tempfile
+import time
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 from contextlib import AsyncExitStack, ExitStack, aclosing, closing, suppress
 from functools import partial
@@ -44,10 +45,11 @@ USUAL = Shape(
 NOISE_MS, NOISE_FACTOR = 15.0, 1.25
 """A case grows if its large size costs more than both of these allow."""
 
-CLOSE_GROWTH, CLOSE_RUNS = 8, 3
+CLOSE_GROWTH, CLOSE_RUNS = 10, 3
 """Above this growth, noise could decide whether a case meets the goal. Its best runs count."""
 
 QUICK_CASES = 3
+SLOW_CASE_S = 10
 
 Measure = Callable[[Work, ClientThread], Awaitable[Cost]]
 
@@ -112,7 +114,9 @@ class _Bench:
                 await world.settle(CALL_S, case.job)
 
             gc.collect(0)
-            return await measure(work, self._clients)
+            before = self._server.meter.statements
+            cost = await measure(work, self._clients)
+            return cost._replace(statements=self._server.meter.statements - before)
 
 
 def _grows(row: Row) -> bool:
@@ -178,10 +182,13 @@ def measure_cases(list_cases: Callable[[], Iterable[Case]], run: Run) -> Iterato
         for bench in (usual, large):
             stack.enter_context(closing(bench)).create()
         for case in cases[:QUICK_CASES] if run.quick else cases:
+            began = time.monotonic()
             try:
                 yield _measure_case(case, usual, large)
             except Exception as error:  # noqa: BLE001 - the other cases still count
                 progress(f"  {case.name} failed: {error!r:.600}")
                 failed.append(case.name)
+            if (elapsed_s := time.monotonic() - began) > SLOW_CASE_S:
+                progress(f"  {case.name} took {elapsed_s:.0f} s")
     if failed:
         raise BenchmarkError(f"fix these cases: {', '.join(failed)}")

@@ -46,6 +46,8 @@ class Meter:
         """The operations that have run during any measurement."""
         self.work: Work | None = None
         """The counter of the running measurement."""
+        self.statements = 0
+        """The number of SQLite statements so far, measured or not."""
         self._counts_lines = counts_lines
         self._lines = Counter[CodeType]()
         self._running: set[Future[Any]] = set()
@@ -131,6 +133,7 @@ class Meter:
         method = getattr(SqliteConnection, name)
 
         def run(connection: SqliteConnection, *args: Any) -> Any:
+            self.statements += 1
             work = self.work
             if work is None:
                 return method(connection, *args)

@@ -54,7 +54,7 @@ class SweptServer:
 
     def __init__(self, data: Path, meter: Meter) -> None:
         self.data = data
-        self._meter = meter
+        self.meter = meter
         self._objects: dict[str, Any] = {}
         self._principals: dict[int, Principal] = {}
         self._bots: set[int] = set()
@@ -94,7 +94,7 @@ class SweptServer:
         assert isinstance(log, LmdbLog)
 
         async def wait_for_threads() -> bool:
-            was_busy = await self._meter.wait_for_threads()
+            was_busy = await self.meter.wait_for_threads()
             await log.between_commits(lambda: 0)
             return was_busy
 
