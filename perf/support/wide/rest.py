@@ -61,11 +61,6 @@ async def _prepare(request: Request, create_files: Files, world: World) -> Call:
     headers = {"Accept-Encoding": "gzip", "X-GitHub-Event": "push"}
     if request.by != "anonymous":
         headers["Authorization"] = await world.get_token(request.by)
-    query = [
-        (key, str(item))
-        for key, value in parts["query"].items()
-        for item in (value if isinstance(value, list) else [value])
-    ]
     data: object = None
     if request.file:
         data = form = aiohttp.FormData({"payload_json": json.dumps(parts["body"])})
@@ -76,14 +71,14 @@ async def _prepare(request: Request, create_files: Files, world: World) -> Call:
         headers["Content-Type"] = "application/json"
     path = f"/api/v10{operation.path.format_map(parts['path'])}"
     send = partial(world.browser.request, operation.method, path)
-    return partial(send, params=query, data=data, headers=headers)
+    return partial(send, params=parts["query"], data=data, headers=headers)
 
 
 async def _prepare_download(create_files: Files, query: str, world: World) -> Call:
     upload = await _prepare(WITH_FILES, create_files, world)
     await world.clients.run(upload())
     newest, *_ = await world.tenant.call("list_messages")
-    url = urlsplit(newest["attachments"][0]["proxy_url"])
+    url = urlsplit(str(newest["attachments"][0]["proxy_url"]))
     return partial(world.browser.request, "GET", f"{url.path}?{url.query}{query}")
 
 
