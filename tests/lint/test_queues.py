@@ -29,7 +29,7 @@ QUEUES = {
         runtime/call_state.py:2 net/outbound/policy.py
     """,
     "takes turns in its own way, which the design page describes": """
-        net/tls/handshake_threads.py runtime/state/feeds.py:3
+        net/tls/handshake_threads.py runtime/state/feeds.py:4
     """,
     "never waited for: a request is refused when all slots are taken": """
         net/rest/archive/routes.py:2

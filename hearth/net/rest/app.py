@@ -206,6 +206,9 @@ class HttpApp:
             # The body keeps its error, whose frames would keep the body and its buffers alive.
             if (body_error := request.content.exception()) is not None:
                 body_error.__traceback__ = None
+        if not request.content.is_eof() and "Content-Encoding" in request.headers:
+            # aiohttp would inflate the rest to discard it: a gigabyte for each megabyte sent.
+            request.protocol._lingering_time = 0  # pyright: ignore[reportPrivateUsage]
         if isinstance(response, ApiResponse):
             response.closes_connection |= self.draining
             response = response.to_aiohttp(request)

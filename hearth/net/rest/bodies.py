@@ -104,7 +104,7 @@ async def _read_all(request: web.BaseRequest, max_bytes: int) -> bytes:
         body += chunk
         if len(body) > max_bytes:
             raise web.HTTPRequestEntityTooLarge(max_bytes)
-    await share_loop()
+        await share_loop()  # The chunks of a compressed body come without a pause.
     return bytes(body)
 
 
