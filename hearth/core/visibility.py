@@ -52,6 +52,7 @@ class VisibilityIndex(Struct, frozen=True):
     voice: int
     special_users: frozenset[int]
     sponsors: dict[int, Member | None] = {}
+    overwrite_count: int = 0
 
     def bit(self, channel_id: int) -> int:
         """Return the bit of a channel, or 0 for an unknown channel."""
@@ -100,6 +101,7 @@ def build_visibility(snapshot: Snapshot) -> VisibilityIndex:
         voice=voice,
         special_users=frozenset(special_users | sponsors.keys()) or _NOBODY,
         sponsors=sponsors or EMPTY,
+        overwrite_count=sum(len(channel.overwrites) for channel in channels),
     )
 
 

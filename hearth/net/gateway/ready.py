@@ -28,7 +28,12 @@ from hearth.core.voice.models import voice_state_object
 from hearth.net.compression.deflate import GAP
 from hearth.net.gateway import ready_user
 from hearth.net.gateway.protocol import Identify
-from hearth.net.gateway.ready_guild import Roster, shared_guild_fields
+from hearth.net.gateway.ready_guild import (
+    Roster,
+    has_many_overwrites,
+    shared_guild_fields,
+    warm_list_ids,
+)
 from hearth.net.gateway.ready_parts import PartLoader, SplicedPayload, join_parts
 from hearth.net.gateway.ready_user import ReadyUserData
 from hearth.net.gateway.session import LazyPayload, Session
@@ -77,11 +82,14 @@ async def warm_caches(
     coding: Compression,
 ) -> None:
     """Render the shared parts of many guilds in steps, because READY itself can't pause."""
-    if not session.is_user or len(aggregates) <= GUILDS_PER_STEP:
+    is_quick = len(aggregates) <= GUILDS_PER_STEP and not any(map(has_many_overwrites, aggregates))
+    if not session.is_user or is_quick:
         return
     is_split = coding is PACKED and _can_split(identify)
     loader = PartLoader(runtime.users, identify.cached_parts or frozenset())
     for number, aggregate in enumerate(aggregates, 1):
+        for _ in warm_list_ids(aggregate):
+            await asyncio.sleep(0)
         snapshot, visibility = aggregate.snapshot, aggregate.visibility
         # Partial replicas cache little, so the work would be done twice.
         if snapshot is None or visibility is None or snapshot.is_partial:
@@ -95,7 +103,7 @@ async def warm_caches(
             shared_guild_fields(aggregate, visible, cache=True)
             for member in snapshot.members.values() if is_small(snapshot.member_count) else ():
                 aggregate.member_cache.json(member)
-        if number % GUILDS_PER_STEP == 0:
+        if number % GUILDS_PER_STEP == 0 or has_many_overwrites(aggregate):
             await asyncio.sleep(0)
 
 
@@ -190,6 +198,7 @@ def build_guild_create(
     pieces: list[bytes] = []
 
     def render() -> Iterator[None]:
+        yield from warm_list_ids(aggregate)
         d = guild_object_for(session, aggregate, roster)
         if not joined:
             d["unavailable"] = False

@@ -5,7 +5,7 @@ If thousands of members log in together, these parts are encoded once.
 
 import asyncio
 import zlib
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 import msgspec
@@ -15,6 +15,7 @@ from hearth.actions.guilds.partial_replicas import PackedRoster
 from hearth.core.community.scheduled_events.objects import scheduled_event_object
 from hearth.core.guilds.channel_table import unpack_channels
 from hearth.core.guilds.channels import channel_object
+from hearth.core.guilds.member_lists import member_list_id, visibility_key
 from hearth.core.guilds.members import MemberObject
 from hearth.core.guilds.models import Snapshot, guild_object
 from hearth.core.voice.models import stage_object
@@ -23,6 +24,9 @@ from hearth.runtime.aggregate import Aggregate, RenderedGuild
 
 MAX_CACHE_ENTRIES = 8
 """Maximum cached renderings per guild, one for each set of visible channels."""
+
+OVERWRITES_PER_STEP = 1000
+"""How many permission overwrites are hashed in one event loop iteration."""
 
 _encode = msgspec.json.Encoder().encode
 
@@ -78,6 +82,26 @@ def guild_fields(snapshot: Snapshot) -> dict[str, Any]:
 def channel_sources(snapshot: Snapshot) -> tuple[object, ...]:
     """Return the tables that `channel_fields` reads."""
     return snapshot.channels, snapshot.stages, snapshot.scheduled_events
+
+
+def has_many_overwrites(aggregate: Aggregate) -> bool:
+    """Return whether a guild's channels are too much work to share an event loop iteration."""
+    visibility = aggregate.visibility
+    return visibility is not None and visibility.overwrite_count > OVERWRITES_PER_STEP
+
+
+def warm_list_ids(aggregate: Aggregate) -> Iterator[None]:
+    """Hash the channels' member list IDs in steps. That is most of a guild's first rendering."""
+    if aggregate.snapshot is None or not has_many_overwrites(aggregate):
+        return
+    if aggregate.render_cache or (aggregate.has_part_cache and "guild" in aggregate.part_cache):
+        return
+    hashed = 0
+    for channel in [*aggregate.snapshot.channels.values()]:
+        member_list_id(visibility_key(channel.overwrites))
+        if (hashed := hashed + len(channel.overwrites)) >= OVERWRITES_PER_STEP:
+            hashed = 0
+            yield
 
 
 def channel_fields(snapshot: Snapshot, visible: Sequence[int], heads: Heads) -> dict[str, Any]:

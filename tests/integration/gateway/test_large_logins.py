@@ -58,6 +58,19 @@ async def test_a_login_renders_many_guilds_in_steps(
     assert [len(guild["channels"]) for guild in dict(bob.take())["READY"]["guilds"]] == [1] * 6
 
 
+async def test_a_login_hashes_many_overwrites_in_steps(
+    gateway_env: GatewayEnv, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(ready_guild, "OVERWRITES_PER_STEP", 0)
+    monkeypatch.setattr(ready_guild, "has_many_overwrites", lambda _: True)
+    monkeypatch.setattr(ready, "has_many_overwrites", lambda _: True)
+    await gateway_env.guild(3000, ANN, [BOB])
+    with count_calls_per_step("member_list_id", ready_guild) as calls:
+        await gateway_env.connect(f"token{BOB}")
+    assert len(calls) >= 2
+    assert max(calls.values()) == 1
+
+
 async def test_member_chunks_are_encoded_in_steps(
     gateway_env: GatewayEnv, monkeypatch: pytest.MonkeyPatch
 ) -> None:

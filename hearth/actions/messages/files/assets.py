@@ -1,5 +1,6 @@
 """Stores the images of users, guilds, roles and channels."""
 
+import sys
 from collections.abc import AsyncGenerator, AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from contextvars import ContextVar
@@ -21,6 +22,7 @@ from hearth.core.operations import Preparation
 from hearth.core.ports.errors import StorageError
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import Scope
+from hearth.util.fair_queue import FairQueue
 
 MAX_ASSET_BYTES = 8 << 20
 """Maximum size of an avatar, icon, banner or splash."""
@@ -30,6 +32,9 @@ MAX_ICON_BYTES = 256 << 10
 
 IMAGE_BODY_BYTES = 12 << 20
 """Maximum size of a request with an image. Base64 makes it a third larger."""
+
+_decodings = FairQueue(sys.maxsize, per_person=1)
+"""Decoding a data URI takes the event loop, so each person's images go one after another."""
 
 _Stored = tuple[Blob, MediaInfo] | ApiError
 
@@ -70,14 +75,15 @@ async def store_image(
         if isinstance(stored, ApiError):
             raise stored
         return stored
-    data = decode_image(field, data_uri, max_bytes)
-    await charge_recent_bytes(runtime, sender_id, len(data))
-    try:
-        return await runtime.images.store_image(as_chunks(data), max_bytes)
-    except InvalidImageError as bad:
-        raise invalid_form(((field,), "IMAGE_INVALID", str(bad))) from None
-    except StorageError as error:
-        raise error.to_api_error() from error
+    async with _decodings.turn():
+        data = decode_image(field, data_uri, max_bytes)
+        await charge_recent_bytes(runtime, sender_id, len(data))
+        try:
+            return await runtime.images.store_image(as_chunks(data), max_bytes)
+        except InvalidImageError as bad:
+            raise invalid_form(((field,), "IMAGE_INVALID", str(bad))) from None
+        except StorageError as error:
+            raise error.to_api_error() from error
 
 
 def storing_images(
