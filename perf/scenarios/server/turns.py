@@ -80,12 +80,18 @@ async def _measure_logins(process: Server, token: str) -> Figures:
     return stalls
 
 
-@scenario("stalls.account", "stalls.bot_login", rounds=1)
+@scenario("stalls.account", "stalls.community", "stalls.bot_login", rounds=1)
 def stalls(scale: Scale) -> list[Result]:
     """Send one account's most expensive input, and log a bot in to a huge guild."""
     accounts = [measure_account(scale.of(1, quick=20)) for _ in range(scale.rounds)]
+
+    def select(*, in_full_community: bool) -> list[Figures]:
+        names = [name for name in accounts[0] if name.startswith(cases.FULL) == in_full_community]
+        return [{name: figures[name] for name in names} for figures in accounts]
+
     return [
-        _worst("stalls.account", accounts, MAX_STALL_MS, 0),
+        _worst("stalls.account", select(in_full_community=False), MAX_STALL_MS, 0),
+        _worst("stalls.community", select(in_full_community=True), MAX_STALL_MS, 0),
         _worst("stalls.bot_login", measure_logins(scale), MAX_STALL_MS, 0),
     ]
 

@@ -1,9 +1,11 @@
 """The most expensive input that one account may send."""
 
 import asyncio
+import gzip
 import random
 import re
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+from contextlib import suppress
 from functools import partial
 from typing import Any
 
@@ -41,6 +43,9 @@ MARKDOWN = {
     "emoji": "\U0001f468\u200d\U0001f469\u200d",
 }
 """The part that each kind of text repeats."""
+
+FULL = "full community: "
+"""The start of those cases' names."""
 
 MAX_OVERWRITES_PER_REQUEST = 100
 
@@ -93,8 +98,8 @@ async def list_cases(account: Account, *, stride: int) -> AsyncIterator[Case]:
         yield case
     for case in _largest_bodies(account, stride):
         yield case
-    async for case in _full_community(account):
-        yield case
+    async for name, run in _full_community(account):
+        yield FULL + name, run
 
 
 def _texts(account: Account, suffix: str) -> Iterator[Case]:
@@ -136,11 +141,19 @@ def _forms(account: Account) -> Iterator[Case]:
         parts.add_field(f"field{number}", "é" * 5000)
     yield "multipart with all parts", partial(send, parts)
     yield "escaped form", partial(send, aiohttp.FormData({"content": "é" * 170_000}))
+    bomb = gzip.compress(encode({"image": "a" * (100 << 20)}), compresslevel=1)
+    yield "a gzip bomb", partial(_send_compressed, account, bomb)
     yield "nested JSON", partial(send, b"[" * 70_000)
     values = encode({"embeds": [{"fields": [{"name": 1, "value": 1}] * 1000}] * 40})
     burst = partial(_burst, account, "PATCH", "/guilds/{guild_id}")
     yield f"{BURST} bodies of many values", partial(burst, values)
     yield f"{BURST} long lists", partial(burst, encode({"features": ["a"] * MAX_ITEMS}))
+
+
+async def _send_compressed(account: Account, body: bytes) -> None:
+    headers = {"Content-Type": "application/json", "Content-Encoding": "gzip"}
+    with suppress(aiohttp.ClientError):  # The server may close the connection on the rest.
+        await account.client.post("/images/convert", data=body, headers=headers)
 
 
 def _gateway(account: Account) -> Iterator[Case]:
@@ -199,7 +212,7 @@ async def _full_community(account: Account) -> AsyncIterator[Case]:
         pass
     channels = await account.must("GET", f"{guild}/channels")
     assert len(channels) == MAX_GUILD_CHANNELS
-    yield "fill a community with roles, channels and overwrites", partial(asyncio.sleep, 0)
+    yield "create roles and channels", partial(asyncio.sleep, 0)
     yield "list all channels", partial(account.must, "GET", f"{guild}/channels")
     yield f"list all channels {BURST} times", partial(_burst, account, "GET", f"{guild}/channels")
     for name, rows in (("channels", channels), ("roles", roles[1:])):
