@@ -90,7 +90,7 @@ MIN_FRAME_BYTES_PER_PIXEL = 0.05
 MAX_UNSCALED_PIXELS = 16_000_000
 """A larger original never stands in for its preview, because readers would have to decode it."""
 
-MIN_PREVIEW_BYTES = 10_000
+MIN_PREVIEW_BYTES = 1000
 """A preview that must be made is never squeezed below this to be smaller than its original."""
 
 COLOR_HEADER_BYTES = 1 << 16
@@ -427,7 +427,7 @@ def _encode_preview(
     original_bytes, pixels = os.path.getsize(request["file"]), image.width * image.height
     stops_moving = count == 1 and source_type != "jpeg" and getattr(image, "is_animated", False)
     can_show_original = (
-        source_type in ("png", "jpeg", "gif", "webp")
+        (source_type in ("png", "jpeg", "gif", "webp") or count > 1)
         and pixels <= MAX_UNSCALED_PIXELS
         and not stops_moving
     )
@@ -443,7 +443,14 @@ def _encode_preview(
     else:
         max_bytes = min(request["max_bytes"], max(original_bytes, MIN_PREVIEW_BYTES))
     data = _encode_variant(request, source_type, image, count, max_bytes)
-    return b"" if can_show_original and len(data) >= original_bytes else data
+    if len(data) < original_bytes:
+        return data
+    if can_show_original:
+        return b""
+    if count > 1:  # Readers get the first frame of a huge animation that doesn't shrink.
+        image.close()
+        return _encode_preview(request, *_open(request["file"]), count=1)
+    return data
 
 
 def _encode_variant(

@@ -8,10 +8,10 @@ from io import BytesIO
 from pathlib import Path
 
 import pytest
-from PIL import Image
+from PIL import Image, ImageSequence
 
 from hearth.core.messages.files.image_processor import InvalidImageError
-from hearth.store.images import lanes, pool
+from hearth.store.images import lanes, pool, worker
 from hearth.util.fair_queue import on_behalf_of
 from tests.support.contract.blobs import put, read
 from tests.support.contract.images import Rig
@@ -104,6 +104,22 @@ async def test_a_preview_is_not_blurred_to_undercut_a_small_original(rig):
     assert await preview_of(rig, encode(dots, "PNG"), size=512) is None
 
 
+async def test_a_compact_avif_animation_is_its_own_preview(rig):
+    first, *rest = ImageSequence.all_frames(decode_image(recording(20, side=128)))
+    assert await preview_of(rig, encode(first, "AVIF", append_images=rest, speed=10)) is None
+
+
+@pytest.mark.parametrize("frames", [1, 2])
+def test_the_preview_of_a_huge_image_is_no_larger_than_it(tmp_path, monkeypatch, frames):
+    monkeypatch.setattr(worker, "MAX_UNSCALED_PIXELS", 100)
+    rng, original, preview = random.Random(1), tmp_path / "original", tmp_path / "preview"
+    first, *rest = (Image.frombytes("1", (120, 120), rng.randbytes(1800)) for _ in range(frames))
+    original.write_bytes(encode(first, "GIF", append_images=rest))
+    request = {"do": "variant", "type": "webp", "size": 128, "moving": True, "max_bytes": 160_000}
+    assert worker.handle_request({**request, "file": str(original), "into": str(preview)}) == {}
+    assert 0 < preview.stat().st_size <= original.stat().st_size
+
+
 async def test_a_still_preview_never_falls_back_to_an_animation(rig):
     preview = await preview_of(rig, animation("gif", 2, 2, 2), animated=False)
     assert not decode_image(preview).is_animated
@@ -124,7 +140,7 @@ async def test_an_animated_preview_is_smaller_and_keeps_its_timing(rig):
 
 async def test_the_memory_of_an_animation_does_not_grow_with_its_frames(rig):
     def peak_bytes():
-        statuses = (Path(f"/proc/{worker.pid}/status").read_text() for worker in rig.idle_workers)
+        statuses = (Path(f"/proc/{idle.pid}/status").read_text() for idle in rig.idle_workers)
         return max(int(re.findall(r"VmHWM:\s+(\d+)", status)[0]) for status in statuses) * 1024
 
     peaks = []
