@@ -19,6 +19,7 @@ from typing import Any
 
 import msgspec
 from PIL import Image, ImageFile, ImageOps, ImageSequence, PngImagePlugin
+from PIL.Image import Resampling
 
 from hearth.core.messages.files.image_conversion import Crop
 from hearth.core.messages.files.image_processor import (
@@ -474,7 +475,7 @@ def _encode_variant(
             upright = frame.copy() if count > 1 else frame
             ImageOps.exif_transpose(upright, in_place=True)
             cropped = _crop(upright, crop) if crop else upright
-            small = _shrink(cropped, size, keep_gamut=kind != "gif")
+            small = _shrink(cropped, size, keep_gamut=kind != "gif", is_moving=count > 1)
             if count > 1:
                 small.info["duration"] = int(frame.info.get("duration", 100))
                 small.info["loop"] = int(image.info.get("loop", 0))
@@ -483,6 +484,8 @@ def _encode_variant(
 
     if count > 1 and kind in ("webp", "avif") and max_bytes is None:
         options = _ENCODER_OPTIONS[kind] | {"quality": QUALITIES[kind]}
+        if kind == "webp":
+            options["method"] = 0  # Less than half the time, for a few percent more bytes.
         return strip(kind, animations.encode_frames(iter_frames(), count, _FORMATS[kind], options))
     return _encode_within(list(iter_frames()), kind, max_bytes or sys.maxsize)
 
@@ -496,14 +499,17 @@ def _crop(image: Image.Image, crop: Crop) -> Image.Image:
     return image.crop((left, top, left + width, top + height))
 
 
-def _shrink(image: Image.Image, size: int, *, keep_gamut: bool) -> Image.Image:
+def _shrink(
+    image: Image.Image, size: int, *, keep_gamut: bool, is_moving: bool = False
+) -> Image.Image:
     """Return an RGB or RGBA copy whose longer side is at most `size`."""
     # Converting colors is cheaper afterward, but palettes and color keys cannot be resampled.
     can_resample = image.mode in ("RGB", "RGBA", "L", "CMYK") and "transparency" not in image.info
     if max(image.size) <= size:
         return to_rgb(image, keep_gamut=keep_gamut)
     small = image.copy() if can_resample else to_rgb(image, keep_gamut=keep_gamut)
-    small.thumbnail((size, size))
+    # Motion hides the softer result of the cheaper filter.
+    small.thumbnail((size, size), Resampling.BILINEAR if is_moving else Resampling.BICUBIC)
     return to_rgb(small, keep_gamut=keep_gamut) if can_resample else small
 
 
