@@ -1,5 +1,6 @@
 """The `hearth` command, assembled from the modules in `hearth/commands`."""
 
+import gc
 import os
 import sys
 
@@ -13,6 +14,8 @@ import click
 from hearth import __version__
 from hearth.commands.interrupts import interrupt_on_signals
 from hearth.commands.lazy import LazyCommands
+
+gc.freeze()  # Collecting these modules at exit would take a tenth of a short command's time.
 
 _COMMANDS = {
     "admin": ("admin.all:admin", "Manage users, guilds, bots and data."),

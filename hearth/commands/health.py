@@ -3,12 +3,14 @@
 It uses the admin socket, because the HTTP port, scheme and certificate change during the setup.
 """
 
+import os
 from pathlib import Path
 
 import click
 
-from hearth.commands.config import load_config, require_data
 from hearth.net.admin_client import send_admin_request
+
+_SOCKET_NAME = "admin.sock"
 
 
 @click.command()
@@ -23,16 +25,27 @@ from hearth.net.admin_client import send_admin_request
 )
 def health(config: Path | None, data: str | None, timeout: int) -> None:
     """Exit with 0 if the server is running and responsive, and with 1 otherwise."""
-    settings = load_config(config, data)
-    socket_path = settings.server.data / "admin.sock"
+    socket_path = _find_socket(config, data)
     try:
         response = send_admin_request(socket_path, {"operation": "report_health"}, timeout)
     except TimeoutError:
         raise click.ClickException(f"The server did not respond within {timeout} s.") from None
     except OSError as error:
-        require_data(settings)
+        from hearth.commands.config import load_config, require_data
+
+        require_data(load_config(config, data))
         reason = error.strerror or error
         raise click.ClickException(f"Cannot reach a server at {socket_path}: {reason}.") from None
     if "error" in response:
         raise click.ClickException(response["error"]["message"])
     click.echo(f"Hearth {response['value']['version']} is running.")
+
+
+def _find_socket(config: Path | None, data: str | None) -> Path:
+    """Return the admin socket's path. Loading the settings would double the cost of a check."""
+    named = os.environ.get("HEARTH_SERVER_DATA") if data is None else data
+    if config is None and named and os.path.exists(socket_path := Path(named, _SOCKET_NAME)):
+        return socket_path
+    from hearth.commands.config import load_config
+
+    return load_config(config, data).server.data / _SOCKET_NAME

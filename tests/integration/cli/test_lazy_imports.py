@@ -74,7 +74,7 @@ def test_the_list_of_commands_imports_none_of_them() -> None:
     assert "hearth.config" not in imports
 
 
-def test_a_health_check_imports_no_store(tmp_path: Path) -> None:
+def test_a_health_check_imports_no_store_or_settings(tmp_path: Path) -> None:
     server = Server(tmp_path / "data").start()
     try:
         output, imports = run_and_list_imports("health", "--data", server.data)
@@ -82,6 +82,7 @@ def test_a_health_check_imports_no_store(tmp_path: Path) -> None:
         server.stop()
     assert "is running" in output
     assert "hearth.store" not in imports
+    assert "hearth.config" not in imports
 
 
 def test_an_admin_command_imports_neither_the_others_nor_the_messages() -> None:
