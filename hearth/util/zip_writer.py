@@ -9,18 +9,30 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from pathlib import Path
 from types import TracebackType
-from typing import IO, Self, TypeVar
+from typing import IO, NamedTuple, Self, TypeVar
 
 from hearth.util.atomic_write import TEMP_SUFFIX, fsync_dir
 
+BATCH_BYTES, BATCH_SIZE = 256 << 10, 100
+"""How many bytes or writes are collected for one handoff to the thread."""
+
+_LEVEL = 5
+"""On messages, zlib's default of 6 takes 40% longer to save 1%."""
+
 T = TypeVar("T")
+
+
+class _Chunk(NamedTuple):
+    name: str
+    data: bytes
+    compress: bool
 
 
 class ZipWriter:
     """A zip file at `path`, readable only by its owner. Use it with `async with`.
 
     On success, the file is fsynced and moved into place. On error, nothing is left behind. One
-    thread does all the work in order, and only the current chunk and the entry names are in memory.
+    thread does all the work in order, and only the current batch and the entry names are in memory.
     Raises OSError, including ENOSPC if free space would drop below `reserve_bytes`.
     """
 
@@ -30,21 +42,23 @@ class ZipWriter:
         self._reserve_bytes = reserve_bytes
         self._thread = ThreadPoolExecutor(max_workers=1, thread_name_prefix="archive")
         self._name: str | None = None
-
-    async def run(self, work: Callable[[], T]) -> T:
-        """Return the result of `work`, which runs in the archive's thread."""
-        return await asyncio.get_running_loop().run_in_executor(self._thread, work)
+        self._batch: list[_Chunk] = []
+        self._batch_bytes = 0
 
     async def write(self, name: str, data: bytes, *, compress: bool = True) -> None:
         """Append to the entry `name`. Writing to another entry completes it.
 
-        Turn compression off for data that is already compressed, such as images.
+        Turn compression off for data that is already compressed, such as images. Writes are
+        buffered, so a later one, or the end of the block, may raise this one's error.
         """
-        await self.run(lambda: self._write(name, data, compress))
+        self._batch.append(_Chunk(name, data, compress))
+        self._batch_bytes += len(data)
+        if self._batch_bytes >= BATCH_BYTES or len(self._batch) >= BATCH_SIZE:
+            await self._run(self._flush)
 
     async def __aenter__(self) -> Self:
         try:
-            await self.run(self._open)
+            await self._run(self._open)
         except BaseException:
             self._thread.shutdown(wait=False)
             raise
@@ -57,21 +71,30 @@ class ZipWriter:
         trace: TracebackType | None,
     ) -> None:
         try:
-            await self.run(self._finish if kind is None else self._discard)
+            await self._run(self._finish if kind is None else self._discard)
         finally:
             self._thread.shutdown(wait=False)
+
+    async def _run(self, work: Callable[[], T]) -> T:
+        """Return the result of `work`, which runs in the archive's thread."""
+        return await asyncio.get_running_loop().run_in_executor(self._thread, work)
 
     def _open(self) -> None:
         self._temp_path.parent.mkdir(mode=0o700, exist_ok=True)
         descriptor = os.open(self._temp_path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
         self._file = os.fdopen(descriptor, "wb")
-        self._zip = zipfile.ZipFile(self._file, "w", zipfile.ZIP_DEFLATED)
+        self._zip = zipfile.ZipFile(self._file, "w", zipfile.ZIP_DEFLATED, compresslevel=_LEVEL)
         self._entry: IO[bytes] | None = None
 
-    def _write(self, name: str, data: bytes, compress: bool) -> None:
+    def _flush(self) -> None:
         stats = os.statvfs(self._temp_path)
-        if stats.f_bavail * stats.f_frsize < self._reserve_bytes + len(data):
+        if stats.f_bavail * stats.f_frsize < self._reserve_bytes + self._batch_bytes:
             raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
+        for chunk in self._batch:
+            self._write(*chunk)
+        self._batch, self._batch_bytes = [], 0
+
+    def _write(self, name: str, data: bytes, compress: bool) -> None:
         if self._entry is None or name != self._name:
             if self._entry is not None:
                 self._entry.close()
@@ -83,6 +106,7 @@ class ZipWriter:
 
     def _finish(self) -> None:
         try:
+            self._flush()
             if self._entry is not None:
                 self._entry.close()
             self._zip.close()

@@ -4,10 +4,19 @@ import asyncio
 import time
 from bisect import bisect_left, bisect_right, insort
 from collections import defaultdict
-from collections.abc import AsyncGenerator, AsyncIterator, Callable, Collection, Iterable, Sequence
+from collections.abc import (
+    AsyncGenerator,
+    AsyncIterator,
+    Awaitable,
+    Callable,
+    Collection,
+    Iterable,
+    Sequence,
+)
 from contextlib import asynccontextmanager, suppress
 from contextvars import Context
 from itertools import groupby
+from typing import TypeVar
 
 from hearth.core.cluster.partitions import PartitionGrant, partition_of
 from hearth.core.messages.log import (
@@ -15,6 +24,7 @@ from hearth.core.messages.log import (
     REMOVALS,
     CommitCallback,
     EntryKind,
+    HistoryReader,
     JournalRow,
     LogEntry,
     MarkCount,
@@ -27,6 +37,8 @@ from hearth.core.messages.outlines import RowOutlines
 from hearth.core.messages.record import CorruptRecordError, decode_record
 from hearth.core.messages.search.shards import ShardSnapshot
 from hearth.core.ports.errors import StorageFullError
+
+R = TypeVar("R")
 
 
 class LogData:
@@ -217,6 +229,9 @@ class MemoryLog:
                 )
                 found[id] = MessageMarks(pinned.get(id), tallies)
         return found
+
+    async def read_together(self, reads: Callable[[HistoryReader], Awaitable[R]]) -> R:
+        return await reads(self)
 
     async def mark_users(
         self, channel_id: int, id: int, name: bytes, after: int, limit: int

@@ -1,7 +1,7 @@
 """Writes a guild export zip one page at a time, while the guild stays in use."""
 
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Awaitable, Iterable, Mapping, Sequence
 from pathlib import Path
 
 import msgspec
@@ -15,16 +15,15 @@ from hearth.actions.community.welcome_screens import (
     get_guild_welcome_screen,
 )
 from hearth.actions.imports.feeds import export_feeds
-from hearth.actions.messages.render import decode_messages
+from hearth.actions.messages.channel_scan import ChannelPage, count_messages, iter_pages, read_each
 from hearth.actions.moderation.automod_rules import list_auto_moderation_rules
 from hearth.core.batches import batched
 from hearth.core.errors import UNKNOWN_GUILD, ApiError
 from hearth.core.guilds.channels import TEXT_CHANNELS
 from hearth.core.guilds.member_table import copy_members
 from hearth.core.guilds.models import Snapshot
-from hearth.core.ids import MAX_ID
 from hearth.core.imports import export_format
-from hearth.core.imports.export_format import GuildExportManifest, to_export_json
+from hearth.core.imports.export_format import GuildExportManifest, to_export_json, to_export_lines
 from hearth.core.imports.export_serializers import (
     Marks,
     MessageExporter,
@@ -33,11 +32,11 @@ from hearth.core.imports.export_serializers import (
     serialize_guild,
     serialize_thread,
 )
-from hearth.core.imports.foreign import ForeignBan, ForeignMember, ForeignUser
+from hearth.core.imports.foreign import ForeignBan, ForeignMember, ForeignMessage, ForeignUser
 from hearth.core.messages.files.attachments import Attachment
 from hearth.core.messages.files.blobs import BlobNotFoundError
-from hearth.core.messages.log import MarkCount, MessageMarks
-from hearth.core.messages.models import Message, message_user_ids
+from hearth.core.messages.log import HistoryReader, MarkCount, MessageMarks
+from hearth.core.messages.models import message_user_ids
 from hearth.core.operations import SYSTEM, Handler, operation_of
 from hearth.core.operator.exports import ExportProgress
 from hearth.core.serialization import decode_query, encode, timestamp
@@ -48,7 +47,7 @@ from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
 from hearth.util.zip_writer import ZipWriter
 
-PAGE_SIZE = 100
+PAGE_SIZE = 200
 """Messages, threads, members or bans serialized before yielding to the event loop."""
 
 MAX_CACHE_SIZE = 50_000
@@ -62,6 +61,9 @@ SETTINGS_OPERATIONS: dict[str, Handler[object]] = {
     "scheduled_events": list_guild_scheduled_events,
 }
 """Operations whose responses are included for reference, by file name."""
+
+_MessageKey = tuple[int, int]
+"""A channel ID and a message ID."""
 
 _EXTENSION = re.compile(r"\.[a-z0-9]{1,8}\Z")
 
@@ -79,6 +81,15 @@ async def write_guild_export(
 
 def _pretty_json(value: object) -> bytes:
     return msgspec.json.format(encode(value), indent=2) + b"\n"
+
+
+def _read_marks(reader: HistoryReader, page: ChannelPage) -> Awaitable[dict[int, MessageMarks]]:
+    return reader.load_marks(page.channel_id, [message.id for message in page.messages], 0)
+
+
+def _read_users(reader: HistoryReader, mark: tuple[_MessageKey, MarkCount]) -> Awaitable[list[int]]:
+    (channel_id, id), tally = mark
+    return reader.mark_users(channel_id, id, tally.name, 0, tally.count)
 
 
 class _ExportWriter:
@@ -101,7 +112,7 @@ class _ExportWriter:
             program=f"Hearth {__version__}",
         )
         await archive.write(export_format.MANIFEST, _pretty_json(manifest))
-        snapshot = await self._get_snapshot(members=None)
+        snapshot = without_voice_rooms(await self._get_snapshot(members=None))
         await self._load_images(guild_image_paths(snapshot))
         guild = serialize_guild(snapshot, self._images)
         guild.feeds = await export_feeds(runtime, snapshot)
@@ -113,21 +124,19 @@ class _ExportWriter:
             id for id, channel in snapshot.channels.items() if channel.type in TEXT_CHANNELS
         ]
         channels += await self._write_threads(snapshot)
-        for channel_id in channels:
-            self._progress.all_messages += await runtime.log.count_after(channel_id, 0, MAX_ID)
-        for channel_id in channels:
-            await self._write_messages(channel_id)
+        self._progress.all_messages += await count_messages(runtime.log, channels)
+        async for pages in iter_pages(runtime.log, channels, PAGE_SIZE):
+            await self._write_messages(pages)
         await self._write_files()
 
     async def _get_snapshot(self, members: Sequence[int] | None = ()) -> Snapshot:
         snapshot = (await self._runtime.load_aggregate(self._guild_id, members=members)).snapshot
         if snapshot is None:
             raise ApiError(UNKNOWN_GUILD)
-        return without_voice_rooms(snapshot)
+        return snapshot
 
     async def _write_lines(self, name: str, values: Sequence[Struct]) -> None:
-        lines = b"".join(encode(to_export_json(value)) + b"\n" for value in values)
-        await self._archive.write(name, lines)
+        await self._archive.write(name, to_export_lines(values))
         await self._runtime.load.wait_for_idle()
 
     async def _write_settings(self) -> None:
@@ -182,41 +191,48 @@ class _ExportWriter:
             exported_ids += [thread.channel.id for thread in page]
         return exported_ids
 
-    async def _write_messages(self, channel_id: int) -> None:
-        log, name, after = self._runtime.log, export_format.messages_file(channel_id), 0
-        await self._archive.write(name, b"")
-        while page := decode_messages((await log.page(channel_id, PAGE_SIZE, after=after))[::-1]):
-            attached = await log.load_marks(channel_id, [item.id for item in page], 0, cold=True)
-            marks = {
-                m.id: await self._load_marks(m, attached[m.id]) for m in page if m.id in attached
-            }
-            marking = [id for mark in marks.values() for _, ids in mark for id in ids]
-            await self._load_users(
-                [*marking, *(id for item in page for id in message_user_ids(item))]
-            )
-            await self._load_images(
-                path for item in page for path in message_image_paths(item, marks.get(item.id, ()))
-            )
-            emojis = (await self._get_snapshot()).emojis
-            exporter = MessageExporter(
-                users=self._users, images=self._images, emojis=emojis, file=self._add_attachment
-            )
-            pinned = {id: item.pinned_at_ms for id, item in attached.items()}
-            records = [exporter.serialize(m, marks.get(m.id, ()), pinned.get(m.id)) for m in page]
-            await self._write_lines(name, records)
-            self._progress.messages += len(page)
-            after = page[-1].id
+    async def _write_messages(self, pages: Sequence[ChannelPage]) -> None:
+        messages = [message for page in pages for message in page.messages]
+        pinned, marks = await self._load_marks(pages)
+        user_ids = [id for each in marks.values() for _, ids in each for id in ids]
+        paths: list[str] = []
+        for message in messages:
+            user_ids += message_user_ids(message)
+            paths += message_image_paths(message, marks.get((message.channel_id, message.id), ()))
+        await self._load_users(user_ids)
+        await self._load_images(paths)
+        emojis = (await self._get_snapshot()).emojis
+        exporter = MessageExporter(
+            users=self._users, images=self._images, emojis=emojis, file=self._add_attachment
+        )
+        for page in pages:
+            records: list[ForeignMessage] = []
+            for message in page.messages:
+                key = message.channel_id, message.id
+                records.append(exporter.serialize(message, marks.get(key, ()), pinned.get(key)))
+            name = export_format.messages_file(page.channel_id)
+            await self._archive.write(name, to_export_lines(records))
+        self._progress.messages += len(messages)
+        await self._runtime.load.wait_for_idle()
 
-    async def _load_marks(self, message: Message, attached: MessageMarks) -> Marks:
-        marks: list[tuple[MarkCount, list[int]]] = []
-        for tally in attached.tallies:
-            user_ids = await self._runtime.log.mark_users(
-                message.channel_id, message.id, tally.name, 0, tally.count
-            )
+    async def _load_marks(
+        self, pages: Sequence[ChannelPage]
+    ) -> tuple[dict[_MessageKey, int | None], Mapping[_MessageKey, Marks]]:
+        """Return when the messages were pinned, and their marks."""
+        log = self._runtime.log
+        pinned: dict[_MessageKey, int | None] = {}
+        tallies: list[tuple[_MessageKey, MarkCount]] = []
+        for page, found in zip(pages, await read_each(log, pages, _read_marks, len), strict=True):
+            for id, attached in found.items():
+                pinned[page.channel_id, id] = attached.pinned_at_ms
+                tallies += [((page.channel_id, id), tally) for tally in attached.tallies]
+        users = await read_each(log, tallies, _read_users, len)
+        marks: dict[_MessageKey, list[tuple[MarkCount, list[int]]]] = {}
+        for (key, tally), user_ids in zip(tallies, users, strict=True):
             # A role menu reacts in the guild's name, and an import would take that for a user.
             if user_ids := [user_id for user_id in user_ids if user_id != self._guild_id]:
-                marks.append((tally, user_ids))
-        return marks
+                marks.setdefault(key, []).append((tally, user_ids))
+        return pinned, marks
 
     # Users and files
 
@@ -229,7 +245,8 @@ class _ExportWriter:
         self._users |= {id: ForeignUser(id=id) for id in missing}
         for user in await self._runtime.metadata.users(missing) if missing else ():
             path = f"avatars/{user.id}"
-            await self._load_images([path] if user.avatar else [])
+            if user.avatar:
+                await self._load_images([path])
             self._users[user.id] = ForeignUser(
                 id=user.id,
                 username=user_object(user).username,

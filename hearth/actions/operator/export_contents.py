@@ -4,19 +4,20 @@
 can see it.
 """
 
+import asyncio
 from array import array
+from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
-from functools import partial
 from pathlib import Path
 from typing import Any
 
 import msgspec
 from msgspec import to_builtins
 
-from hearth.actions.messages.authored import iter_candidates
+from hearth.actions.messages.authored import iter_authored
 from hearth.actions.messages.dms import render_dms
-from hearth.actions.messages.render import decode_messages, try_fetch_message
+from hearth.actions.messages.render import try_fetch_message
 from hearth.actions.messages.scheduled import render_scheduled_message
 from hearth.actions.moderation.appeals import get_user_cases, my_appeal_object
 from hearth.actions.moderation.member_records import export_moderation_data
@@ -26,10 +27,13 @@ from hearth.actions.users.auth.history import load_history
 from hearth.actions.users.auth.login_methods import load_login_methods
 from hearth.actions.users.users import render_own_user
 from hearth.actions.users.voice_remotes import load_voice_remotes
+from hearth.core.batches import batched
 from hearth.core.bots.commands.models import command_object
 from hearth.core.bots.models import application_object
 from hearth.core.community.join_requests import join_request_object
 from hearth.core.community.scheduled_events.objects import attendance_object
+from hearth.core.guilds.channels import Channel
+from hearth.core.guilds.models import Snapshot
 from hearth.core.ids import MAX_ID, created_ms
 from hearth.core.imports.claims.models import AuthorClaim
 from hearth.core.messages.dms.models import DmChannel, DmChannelObject
@@ -37,7 +41,7 @@ from hearth.core.messages.files.attachments import Attachment
 from hearth.core.messages.files.blobs import BlobNotFoundError
 from hearth.core.messages.files.filenames import download_name
 from hearth.core.messages.gifs.models import GIF_LIBRARY
-from hearth.core.messages.models import MessageType, message_object
+from hearth.core.messages.models import Message, MessageType, message_object
 from hearth.core.messages.saved.models import saved_message_object
 from hearth.core.messages.scheduled.models import NONCES_SETTING
 from hearth.core.notifications.models import PREFERENCES_SETTING_KIND, decision_object
@@ -282,36 +286,41 @@ async def _write_messages(
     """
     await archive.write(MESSAGES_FILE, b"")
     by_channel: dict[int, array[int]] = {}
-    async for channel_id, page in iter_candidates(runtime.log, [user.id], PAGE_SIZE):
-        lines, with_files = await archive.run(partial(_filter_own_messages, runtime, page, user))
-        if lines and (channel_id in by_channel or not await _is_deleted(runtime, channel_id)):
-            by_channel.setdefault(channel_id, array("Q")).extend(with_files)
-            await archive.write(MESSAGES_FILE, lines)
+    # An automod alert names the offender as its author, but belongs to the moderators.
+    alert = MessageType.AUTO_MODERATION_ACTION
+    async for pages in iter_authored(runtime.log, [user.id], PAGE_SIZE):
+        new_ids = {page.channel_id for page in pages if page.channel_id not in by_channel}
+        deleted = await _find_deleted(runtime, [*new_ids])
+        lines: list[bytes] = []
+        for message in (message for page in pages for message in page.messages):
+            if message.type == alert or message.channel_id in deleted:
+                continue
+            lines.append(_format_message(runtime, message, user))
+            with_files = by_channel.setdefault(message.channel_id, array("Q"))
+            if message.attachments:
+                with_files.append(message.id)
+        await archive.write(MESSAGES_FILE, b"".join(lines))
+        await runtime.load.wait_for_idle()
     return dict(sorted(by_channel.items()))
 
 
-async def _is_deleted(runtime: Runtime, channel_id: int) -> bool:
-    """Return whether a channel's messages are hidden or being erased."""
-    is_unknown = await runtime.aggregate_id_of(channel_id) is None
-    return is_unknown or await runtime.metadata.is_channel_deleted(channel_id)
+async def _find_deleted(runtime: Runtime, channel_ids: Sequence[int]) -> set[int]:
+    """Return the channels whose messages are hidden or being erased."""
+    aggregate_ids = await _load_aggregate_ids(runtime, channel_ids)
+    unknown = {channel_id for channel_id in channel_ids if channel_id not in aggregate_ids}
+    return unknown | await runtime.metadata.find_deleted_channels(channel_ids)
 
 
-def _filter_own_messages(
-    runtime: Runtime, page: Sequence[bytes], user: User
-) -> tuple[bytes, list[int]]:
-    """Return the JSON lines of a user's messages, and the IDs of those with attachments."""
-    messages = decode_messages(page)
-    # An automod alert names the offender as its author, but belongs to the moderators.
-    alert = MessageType.AUTO_MODERATION_ACTION
-    authored = [
-        message for message in messages if message.author_id == user.id and message.type != alert
-    ]
-    lines = [
-        encode(message_object(m, user, files=runtime.sign_attachments(m.channel_id, m.attachments)))
-        + b"\n"
-        for m in authored
-    ]
-    return b"".join(lines), [message.id for message in authored if message.attachments]
+async def _load_aggregate_ids(runtime: Runtime, channel_ids: Sequence[int]) -> dict[int, int]:
+    """Return the aggregate ID of each known channel. Concurrent lookups share one query."""
+    found = await asyncio.gather(*map(runtime.aggregate_id_of, channel_ids))
+    pairs = zip(channel_ids, found, strict=True)
+    return {channel_id: id for channel_id, id in pairs if id is not None}
+
+
+def _format_message(runtime: Runtime, message: Message, author: User) -> bytes:
+    files = runtime.sign_attachments(message.channel_id, message.attachments)
+    return encode(message_object(message, author, files=files)) + b"\n"
 
 
 async def _write_attachments(
@@ -352,30 +361,34 @@ async def _collect_channels(
     runtime: Runtime, user_id: int, ids: Sequence[int]
 ) -> list[dict[str, Any]]:
     """Return channels, with name and guild only where the user can see them."""
-    results: list[dict[str, Any]] = []
-    for channel_id in ids:
-        key = await runtime.aggregate_id_of(channel_id)
-        snapshot = (
-            None if key is None else (await runtime.load_aggregate(key, members=[user_id])).snapshot
-        )
-        if snapshot is not None:
-            snapshot = await runtime.archived_threads.extend_snapshot(snapshot, [channel_id])
-        channel = None if snapshot is None else snapshot.channel(channel_id)
-        member = None if snapshot is None else snapshot.members.get(user_id)
-        if snapshot is None or channel is None:
-            continue
-        can_view = member is not None and bool(
-            resolve_permissions(snapshot, member, channel, runtime.wall_ms()) & P.VIEW_CHANNEL
-        )
-        guild_id = None if snapshot.guild is None else str(snapshot.guild.id)
-        results.append(
-            {
-                "id": str(channel_id),
-                "guild_id": guild_id if can_view else None,
-                "name": channel.name or None if can_view else None,
-            }
-        )
-    return results
+    results: dict[int, dict[str, Any]] = {}
+    for batch in batched(ids, PAGE_SIZE):
+        by_aggregate = defaultdict[int, list[int]](list)
+        for channel_id, aggregate_id in (await _load_aggregate_ids(runtime, batch)).items():
+            by_aggregate[aggregate_id].append(channel_id)
+        for aggregate_id, channel_ids in by_aggregate.items():
+            snapshot = (await runtime.load_aggregate(aggregate_id, members=[user_id])).snapshot
+            if snapshot is None:
+                continue
+            snapshot = await runtime.archived_threads.extend_snapshot(snapshot, channel_ids)
+            for channel in filter(None, map(snapshot.channel, channel_ids)):
+                results[channel.id] = _describe_channel(runtime, snapshot, channel, user_id)
+    return [results[id] for id in ids if id in results]
+
+
+def _describe_channel(
+    runtime: Runtime, snapshot: Snapshot, channel: Channel, user_id: int
+) -> dict[str, Any]:
+    member = snapshot.members.get(user_id)
+    can_view = member is not None and bool(
+        resolve_permissions(snapshot, member, channel, runtime.wall_ms()) & P.VIEW_CHANNEL
+    )
+    guild_id = None if snapshot.guild is None else str(snapshot.guild.id)
+    return {
+        "id": str(channel.id),
+        "guild_id": guild_id if can_view else None,
+        "name": channel.name or None if can_view else None,
+    }
 
 
 async def _collect_application(runtime: Runtime, application: Application) -> dict[str, object]:

@@ -2,7 +2,7 @@
 
 from msgspec import Struct
 
-from hearth.actions.messages.authored import iter_candidates
+from hearth.actions.messages.authored import iter_authored
 from hearth.actions.messages.bulk_delete import PAGE_SIZE, delete_with_undo
 from hearth.actions.messages.orphans import delete_orphans, find_orphan_aggregate
 from hearth.actions.messages.render import decode_messages
@@ -35,10 +35,10 @@ async def purge_users(runtime: Runtime, user_ids: list[int]) -> None:
         await dispatch(runtime, handler, SYSTEM, {"user_id": user_id, "purge": 1})
         while retained := await metadata.list_retained_messages_by_author(user_id, 0, PAGE_SIZE):
             await runtime.write([], retained)
-    authors = {*user_ids}
-    async for channel_id, page in iter_candidates(runtime.log, user_ids, PAGE_SIZE):
-        if ids := [item.id for item in decode_messages(page) if item.author_id in authors]:
-            await _request_deletion(runtime, channel_id, PurgeForm(user_ids, ids))
+    async for pages in iter_authored(runtime.log, user_ids, PAGE_SIZE):
+        for channel_id, messages in pages:
+            form = PurgeForm(user_ids, [message.id for message in messages])
+            await _request_deletion(runtime, channel_id, form)
     for guild_id in await metadata.guilds_with_threads_by(user_ids):
         await purge_threads(runtime, guild_id, user_ids)
     for user_id in user_ids:
@@ -81,8 +81,8 @@ async def adopt_legacy_purges(runtime: Runtime, user_ids: list[int]) -> None:
     Those left the same row as an objection to imports. Only a purge left no messages.
     """
     purged = {*await _find_erased(runtime, ALL_GUILDS, user_ids)}
-    async for _, page in iter_candidates(runtime.log, [*purged], PAGE_SIZE):
-        purged -= {message.author_id for message in decode_messages(page)}
+    async for pages in iter_authored(runtime.log, [*purged], PAGE_SIZE):
+        purged -= {message.author_id for page in pages for message in page.messages}
         if not purged:
             break
     if purged:

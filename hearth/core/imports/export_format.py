@@ -1,8 +1,10 @@
 """File names and JSON of an exported guild. See `docs/reference/export-format.md`."""
 
-from typing import Any, cast
+from collections.abc import Sequence
+from functools import lru_cache
 
 from msgspec import Struct, to_builtins
+from msgspec.json import Encoder
 
 from hearth.core.imports.sanitize import Json
 
@@ -23,6 +25,8 @@ _STRING_NUMBER_FIELDS = frozenset(
 
 _VERBATIM_FIELDS = frozenset({"embeds", "components", "poll", "message_snapshots"})
 
+_encode_lines = Encoder().encode_lines
+
 
 class GuildExportManifest(Struct, kw_only=True):
     """The first file of an export."""
@@ -40,19 +44,37 @@ def messages_file(channel_id: int) -> str:
 
 def to_export_json(value: Struct) -> Json:
     """Convert a foreign object to JSON. IDs and permissions are strings, as in the API."""
-    return _stringify_ids(to_builtins(value), as_text=False)
+    fields = to_builtins(value)
+    _stringify_ids(fields)
+    return fields
 
 
-def _stringify_ids(value: object, *, as_text: bool) -> Any:
-    if isinstance(value, dict):
-        return {
-            key: item
-            if key in _VERBATIM_FIELDS
-            else _stringify_ids(
-                item, as_text=key in _STRING_NUMBER_FIELDS or str(key).endswith("_id")
-            )
-            for key, item in cast("Json", value).items()
-        }
-    if isinstance(value, list):
-        return [_stringify_ids(item, as_text=as_text) for item in cast("list[object]", value)]
-    return str(value) if as_text and value is not None else value
+def to_export_lines(values: Sequence[Struct]) -> bytes:
+    """Return foreign objects as JSON Lines, each as `to_export_json` converts it."""
+    objects = to_builtins(values)
+    for fields in objects:
+        _stringify_ids(fields)
+    return _encode_lines(objects)
+
+
+def _stringify_ids(fields: Json) -> None:
+    for key, value in fields.items():
+        kind = type(value)
+        if kind is str:
+            continue
+        if kind is int:
+            if _holds_ids(key):
+                fields[key] = str(value)
+        elif kind is dict and key not in _VERBATIM_FIELDS:
+            _stringify_ids(value)
+        elif kind is list and key not in _VERBATIM_FIELDS:
+            if value and type(value[0]) is dict:
+                for item in value:
+                    _stringify_ids(item)
+            elif _holds_ids(key):
+                fields[key] = [*map(str, value)]
+
+
+@lru_cache(256)
+def _holds_ids(key: object) -> bool:
+    return key in _STRING_NUMBER_FIELDS or str(key).endswith("_id")

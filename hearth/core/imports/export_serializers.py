@@ -1,6 +1,8 @@
 """Converts stored objects to the foreign model for a guild export."""
 
 from collections.abc import Callable, Mapping, Sequence
+from functools import cache
+from typing import Any
 
 import msgspec
 from msgspec import Struct
@@ -32,6 +34,7 @@ from hearth.core.imports.messages import find_custom_emojis
 from hearth.core.imports.role_menus import serialize_role_menus
 from hearth.core.imports.sanitize import Json
 from hearth.core.messages.expressions.emojis import Emoji
+from hearth.core.messages.expressions.stickers import StickerItem
 from hearth.core.messages.files.attachments import Attachment
 from hearth.core.messages.log import MarkCount
 from hearth.core.messages.models import CONTENT_FLAGS, Message
@@ -93,9 +96,17 @@ def serialize_guild(snapshot: Snapshot, images: ImageFiles) -> ForeignGuild:
 
 def _shared_fields(stored: Struct, kind: type[Struct], *, exclude: Sequence[str] = ()) -> Json:
     """Return the stored object's fields that also exist on the foreign type `kind`."""
-    names = (name for name in kind.__struct_fields__ if name not in exclude)
-    values = ((name, getattr(stored, name, None)) for name in names)
-    return {name: [*v] if isinstance(v, tuple) else v for name, v in values if v is not None}  # pyright: ignore[reportUnknownVariableType]
+    fields: Json = {}
+    for name in _shared_names(type(stored), kind):
+        value: Any = getattr(stored, name)
+        if value is not None and name not in exclude:
+            fields[name] = [*value] if isinstance(value, tuple) else value
+    return fields
+
+
+@cache
+def _shared_names(stored: type[Struct], foreign: type[Struct]) -> list[str]:
+    return [name for name in foreign.__struct_fields__ if hasattr(stored, name)]
 
 
 def _serialize_channel(channel: Channel) -> ForeignChannel:
@@ -137,20 +148,28 @@ def _optional_timestamp(wall_ms: int | None) -> str | None:
 
 def message_emojis(message: Message, marks: Marks) -> list[ForeignEmoji]:
     """Return the custom emojis in the texts and reactions of a message."""
+    text = message.text + (message.embeds or b"").decode()
+    if not marks and "<" not in text:
+        return []
     used = (
         emoji_from_mark(mark_count.name, mark_count.label, {})
         for mark_count, _ in marks
         if mark_count.name[:1] == REACTION_PREFIX
     )
     reactions = [ForeignEmoji(**_shared_fields(emoji, ForeignEmoji)) for emoji in used if emoji.id]
-    return [*find_custom_emojis(message.text + (message.embeds or b"").decode()), *reactions]
+    return [*find_custom_emojis(text), *reactions]
 
 
 def message_image_paths(message: Message, marks: Marks) -> list[str]:
     """Return the asset paths that `MessageExporter.serialize` references."""
-    via, paths = message.via, [f"stickers/{sticker.id}" for sticker in message.stickers]
-    paths += [f"emojis/{emoji.id}" for emoji in message_emojis(message, marks)]
-    return [*paths, f"avatars/{via.webhook_id}/{via.avatar}"] if via and via.avatar else paths
+    paths: list[str] = []
+    if message.stickers:
+        paths += [f"stickers/{sticker.id}" for sticker in message.stickers]
+    if emojis := message_emojis(message, marks):
+        paths += [f"emojis/{emoji.id}" for emoji in emojis]
+    if (via := message.via) and via.avatar:
+        paths.append(f"avatars/{via.webhook_id}/{via.avatar}")
+    return paths
 
 
 class MessageExporter(Struct, kw_only=True):
@@ -185,11 +204,12 @@ class MessageExporter(Struct, kw_only=True):
         )
         result.webhook_id = author.id if message.by_webhook else None
         result.application_id, result.tts = via and via.application_id, message.tts
-        result.emojis = [
-            replace(emoji, url=url)
-            for emoji in message_emojis(message, marks)
-            if emoji.id not in self.emojis and (url := self.images.get(f"emojis/{emoji.id}"))
-        ] or ()
+        if emojis := message_emojis(message, marks):
+            result.emojis = [
+                replace(emoji, url=url)
+                for emoji in emojis
+                if emoji.id not in self.emojis and (url := self.images.get(f"emojis/{emoji.id}"))
+            ] or ()
         if reference is not None:
             result.message_reference = ForeignReference(
                 **_shared_fields(reference, ForeignReference)
@@ -206,14 +226,14 @@ class MessageExporter(Struct, kw_only=True):
                 result.interaction.target_message_id = interaction.target_id
         if message.poll is not None:
             result.poll, result.voters = self._serialize_poll(message.poll, marks)
-        result.reactions = [
-            self._serialize_reaction(*mark) for mark in marks if mark[0].name[:1] == REACTION_PREFIX
-        ]
+        if marks:
+            reactions = (mark for mark in marks if mark[0].name[:1] == REACTION_PREFIX)
+            result.reactions = [self._serialize_reaction(*mark) for mark in reactions]
         return result
 
     def _serialize_content(self, message: Message, author: ForeignUser) -> ForeignMessage:
         source = message.forward or message
-        return ForeignMessage(
+        result = ForeignMessage(
             id=message.id,
             author=author,
             type=message.type,
@@ -221,21 +241,25 @@ class MessageExporter(Struct, kw_only=True):
             flags=message.flags,
             edited_timestamp=_optional_timestamp(message.edited_at_ms),
             mention_everyone=message.mention_everyone,
-            mentions=[self.users[id] for id in source.mentions],
-            mention_roles=list(source.mention_roles),
-            attachments=[
-                self._serialize_attachment(attachment) for attachment in message.attachments
-            ],
-            sticker_items=[
-                ForeignSticker(
-                    **_shared_fields(sticker, ForeignSticker),
-                    url=self.images.get(f"stickers/{sticker.id}"),
-                )
-                for sticker in message.stickers
-            ],
-            embeds=msgspec.json.decode(portable_embeds(message.embeds)) if message.embeds else [],
-            components=msgspec.json.decode(message.components) if message.components else [],
         )
+        # The JSON leaves out a default, but not an empty list.
+        if source.mentions:
+            result.mentions = [self.users[id] for id in source.mentions]
+        if source.mention_roles:
+            result.mention_roles = list(source.mention_roles)
+        if message.attachments:
+            result.attachments = [*map(self._serialize_attachment, message.attachments)]
+        if message.stickers:
+            result.sticker_items = [*map(self._serialize_sticker, message.stickers)]
+        if message.embeds:
+            result.embeds = msgspec.json.decode(portable_embeds(message.embeds))
+        if message.components:
+            result.components = msgspec.json.decode(message.components)
+        return result
+
+    def _serialize_sticker(self, sticker: StickerItem) -> ForeignSticker:
+        url = self.images.get(f"stickers/{sticker.id}")
+        return ForeignSticker(**_shared_fields(sticker, ForeignSticker), url=url)
 
     def _serialize_attachment(self, file: Attachment) -> ForeignAttachment:
         seconds = None if file.duration_ms is None else file.duration_ms / 1000

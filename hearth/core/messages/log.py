@@ -1,15 +1,17 @@
 """The message log's interface and entry types."""
 
-from collections.abc import AsyncIterator, Callable, Collection, Iterable, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Iterable, Sequence
 from contextlib import AbstractAsyncContextManager
 from enum import IntEnum
-from typing import Protocol, runtime_checkable
+from typing import Protocol, TypeVar, runtime_checkable
 
 from msgspec import Struct
 
 from hearth.core.messages.models import Message
 from hearth.core.messages.outlines import EventOutline, RowOutlines
 from hearth.core.messages.search.shards import ShardSnapshot
+
+R = TypeVar("R")
 
 
 class EntryKind(IntEnum):
@@ -233,6 +235,30 @@ class MessageLookup(Protocol):
         ...
 
 
+class HistoryReader(Protocol):
+    """The reads that `MessageLog.read_together` offers. `MessageLog` documents them."""
+
+    async def page(self, channel_id: int, limit: int, *, after: int) -> list[bytes]:
+        """Return the oldest records above `after`, newest first."""
+        ...
+
+    async def count_after(self, channel_id: int, after: int, limit: int) -> int:
+        """Return the number of records above `after`."""
+        ...
+
+    async def load_marks(
+        self, channel_id: int, ids: Sequence[int], user_id: int
+    ) -> dict[int, MessageMarks]:
+        """Return the marks and pins of messages."""
+        ...
+
+    async def mark_users(
+        self, channel_id: int, id: int, name: bytes, after: int, limit: int
+    ) -> list[int]:
+        """Return the users who set a mark."""
+        ...
+
+
 class MessageLog(Protocol):
     """The message log: records sorted by channel ID and message ID.
 
@@ -362,6 +388,14 @@ class MessageLog(Protocol):
         self, channel_id: int, id: int, name: bytes, after: int, limit: int
     ) -> list[int]:
         """Return up to `limit` users with IDs above `after` who set the mark `name`, ascending."""
+        ...
+
+    async def read_together(self, reads: Callable[[HistoryReader], Awaitable[R]]) -> R:
+        """Return the result of `reads`, which makes many small reads for the overhead of one.
+
+        It may run in another thread, so it must await nothing but the reader. Keep it to a few
+        milliseconds, because other reads of old messages wait meanwhile.
+        """
         ...
 
     async def pins(self, channel_id: int) -> list[tuple[int, int]]:

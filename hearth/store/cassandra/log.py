@@ -7,10 +7,11 @@ atomic, and `fencing.py` how partitions change hands.
 import asyncio
 import time
 from collections import defaultdict
-from collections.abc import Callable, Collection, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
 from contextlib import closing
 from functools import partial
 from pathlib import Path
+from typing import TypeVar
 
 from msgspec import UNSET
 
@@ -20,6 +21,7 @@ from hearth.core.messages.log import (
     REMOVALS,
     TAIL_ROWS,
     CommitCallback,
+    HistoryReader,
     JournalRow,
     LogEntry,
     MarkCount,
@@ -49,6 +51,8 @@ _MARK_USERS = (
     "SELECT user_id FROM {}.marks WHERE channel_id = ? AND id = ? AND name = ? AND user_id > ?"
     " LIMIT ?"
 )
+
+R = TypeVar("R")
 
 
 class CassandraLog:
@@ -375,6 +379,9 @@ class CassandraLog:
             for id, message in messages.items()
             if message.tallies or id in pinned
         }
+
+    async def read_together(self, reads: Callable[[HistoryReader], Awaitable[R]]) -> R:
+        return await reads(self)
 
     async def mark_users(
         self, channel_id: int, id: int, name: bytes, after: int, limit: int

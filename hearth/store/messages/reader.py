@@ -2,16 +2,24 @@
 
 import asyncio
 import os
-from collections.abc import Callable, Collection, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from itertools import starmap
 from pathlib import Path
 from typing import TYPE_CHECKING, Concatenate, ParamSpec, TypeVar
 
-from hearth.core.messages.log import TAIL_ROWS, CommitCallback, JournalRow, LogEntry, MessageMarks
+from hearth.core.messages.log import (
+    TAIL_ROWS,
+    CommitCallback,
+    HistoryReader,
+    JournalRow,
+    LogEntry,
+    MessageMarks,
+)
 from hearth.core.ports.errors import StorageOpenError
 from hearth.store.messages import journal, residency
+from hearth.store.messages.blocking_reader import run_blocking
 from hearth.store.messages.inspection import Inspection, inspect_open_log
 from hearth.store.messages.snapshot import LogSnapshot
 from hearth.store.messages.swap import LOCK_FILE, lock_log_files
@@ -170,6 +178,9 @@ class LogReader:
         return await self._read(
             tables, True, tables.marks.mark_users, channel_id, id, name, after, limit
         )
+
+    async def read_together(self, reads: Callable[[HistoryReader], Awaitable[R]]) -> R:
+        return await self._loop.run_in_executor(self._readers, run_blocking, self._tables, reads)
 
     async def pins(self, channel_id: int) -> list[tuple[int, int]]:
         tables = self._tables

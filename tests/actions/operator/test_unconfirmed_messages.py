@@ -35,7 +35,7 @@ LOG_MEMBERS = {
         end_writes fetch find_nonce flush_soon gaps get get_many is_lost is_pinned journal
         journal_of journals last_id last_pin_ms last_row last_rows load_heads load_marks mark_users
         max_id needs_repair open_aggregate page page_around pins pins_nowait preload preload_nonce
-        may_have_nonce open_new_dm require_space subscribe
+        may_have_nonce open_new_dm read_together require_space subscribe
     """,
 }
 

@@ -10,11 +10,13 @@ from typing import Any
 
 import pytest
 
+from hearth.actions.messages import channel_scan
 from hearth.core.messages.log import (
     EntryExistsError,
     EntryKind,
     EntryLimitError,
     EntryNotFoundError,
+    HistoryReader,
     LogEntry,
     MarkCount,
     MessageMarks,
@@ -84,6 +86,29 @@ async def test_a_new_message_has_no_pins_and_reactions(board: ReactionLog):
     assert await board.log.mark_users(1, 2, UP, 0, 10) == []
     assert await board.log.pins(1) == []
     assert board.log.last_pin_ms(1) is None
+
+
+async def test_a_scan_reads_many_channels_together(
+    board: ReactionLog, monkeypatch: pytest.MonkeyPatch
+):
+    monkeypatch.setattr(channel_scan, "KEYS_PER_STEP", 4)
+    ids = {1: [1], 2: [], 3: [1, 2, 3, 4, 5], 4: [6, 7]}
+    for channel in ids:
+        await board.write(channel, *ids[channel])
+    batches = [
+        [(page.channel_id, [item.id for item in page.messages]) for page in pages]
+        async for pages in channel_scan.iter_pages(board.log, ids, 3)
+    ]
+    assert batches == [[(1, [1]), (2, []), (3, [1, 2, 3])], [(3, [4, 5]), (4, [6, 7])]]
+    assert await channel_scan.count_messages(board.log, [*ids]) == 8
+
+    await asyncio.gather(board.mark(3, 2, UP, 7), board.pin(3, 2, 50))
+
+    async def read(reader: HistoryReader):
+        return await reader.load_marks(3, [1, 2], 0), await reader.mark_users(3, 2, UP, 0, 5)
+
+    marks = MessageMarks(50, (MarkCount(UP, 1, False),))
+    assert await board.log.read_together(read) == ({2: marks}, [7])
 
 
 async def test_reactions_are_counted(board: ReactionLog):

@@ -1,6 +1,6 @@
 """SQL queries for moderator actions and their retained data."""
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.guilds.channels import Channel
@@ -159,6 +159,16 @@ class UndoQueries(BaseQueries):
     async def is_channel_deleted(self, channel_id: int) -> bool:
         """Return whether a channel, or a thread's parent, is soft-deleted."""
         return await self._value(f"SELECT 1 WHERE {is_hidden_sql('?')}", channel_id) is not None
+
+    async def find_deleted_channels(self, channel_ids: Sequence[int]) -> set[int]:
+        """Return the channels for which `is_channel_deleted` is true."""
+
+        def read(connection: SqlConnection) -> set[int]:
+            condition, ids = connection.in_condition("id", channel_ids)
+            source = f"FROM channels WHERE {condition} AND {is_hidden_sql('channels.id')}"
+            return {row[0] for row in connection.bulk(["id"], source, (ids,))}
+
+        return await self._database.read(read)
 
     async def list_hidden_webhooks(self, guild_id: int) -> list[Webhook]:
         """Return the webhooks of a guild's deleted channels."""
