@@ -34,6 +34,7 @@ ON_DEMAND = (
     "hearth.actions.imports.export_writer",
     "hearth.actions.imports.feeds",
     "hearth.actions.imports.guild_importer",
+    "hearth.actions.imports.message_filter",
     "hearth.actions.imports.preflight",
     "hearth.actions.imports.sync",
     "hearth.actions.operator.export_contents",

@@ -11,6 +11,7 @@ import binascii
 import hashlib
 import hmac
 from contextlib import suppress
+from functools import lru_cache
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
@@ -25,6 +26,7 @@ _LEGACY_TAG_BYTES = 32
 SEAL_OVERHEAD_BYTES = _HEADER_BYTES + 16
 
 
+@lru_cache(64)
 def _derive_key(key: bytes, purpose: str) -> bytes:
     return hmac.digest(key, purpose.encode(), hashlib.sha256)
 

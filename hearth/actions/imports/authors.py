@@ -242,7 +242,8 @@ class AuthorImporter:
             new = await self._create(
                 {id: hashes[id] for id in by_id if id not in known_authors}, states
             )
-            accounts = {u.id: u for u in await metadata.users(a.id for a in known_authors.values())}
+            known_users = await metadata.users(row.id for row in rows) if rows else ()
+            accounts = {user.id: user for user in known_users}
             save: list[Entity | Insert] = []
             changed: list[User] = []
             for id, before in (known_authors | new).items():

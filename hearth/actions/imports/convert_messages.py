@@ -2,8 +2,9 @@
 
 import asyncio
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping, Sequence, Set
 from itertools import count
+from typing import NamedTuple
 from urllib.parse import unquote
 
 from msgspec import Struct
@@ -23,7 +24,12 @@ from hearth.core.bots.components.forms import MAX_COMPONENTS
 from hearth.core.commits import Entity
 from hearth.core.guilds.channels import TEXT_CHANNELS, Channel, ChannelType
 from hearth.core.guilds.models import Snapshot
-from hearth.core.imports.foreign import ForeignAttachment, ForeignMessage, ForeignSticker
+from hearth.core.imports.foreign import (
+    ForeignAttachment,
+    ForeignMessage,
+    ForeignSticker,
+    ForeignUser,
+)
 from hearth.core.imports.messages import (
     NO_MEDIA,
     ImportedMessageBuilder,
@@ -70,6 +76,14 @@ class ConvertedPage(Struct):
     rows: list[Entity] = []
 
 
+class _SupportedPage(NamedTuple):
+    """A channel's importable messages, and the metadata of those that are forwards."""
+
+    channel: Channel
+    messages: list[ForeignMessage]
+    forwards: dict[int, Forward | None]
+
+
 async def convert_page(
     converter: ImportConverter,
     channel: Channel,
@@ -77,10 +91,28 @@ async def convert_page(
     authors: AuthorResolver,
 ) -> ConvertedPage:
     """Convert a page of messages. The result is deterministic, so retries are safe."""
-    runtime, losses = converter.runtime, converter.losses
-    foreign, forwards = _filter_supported(converter, channel, page)
-    users = [message.author for message in foreign if not is_webhook_message(message)]
-    for message in foreign:
+    (converted,) = await convert_pages(converter, [(channel, page)], authors)
+    return converted
+
+
+async def convert_pages(
+    converter: ImportConverter,
+    pages: Sequence[tuple[Channel, Sequence[ForeignMessage]]],
+    authors: AuthorResolver,
+) -> list[ConvertedPage]:
+    """Convert pages of different channels, and resolve all their users at once."""
+    runtime = converter.runtime
+    supported = [_filter_supported(converter, channel, page) for channel, page in pages]
+    users = [user for page in supported for user in _list_users(page.messages)]
+    await runtime.load.yield_if_due()
+    user_ids, excluded = await authors(users)
+    await runtime.load.yield_if_due()
+    return [await _convert_supported(converter, page, user_ids, excluded) for page in supported]
+
+
+def _list_users(messages: Sequence[ForeignMessage]) -> list[ForeignUser]:
+    users = [message.author for message in messages if not is_webhook_message(message)]
+    for message in messages:
         if (
             message.mentions
             or message.reactions
@@ -89,9 +121,17 @@ async def convert_page(
             or "<@" in message.content
         ):
             users += referenced_users(message)
-    await runtime.load.yield_if_due()
-    user_ids, excluded = await authors(users)
-    await runtime.load.yield_if_due()
+    return users
+
+
+async def _convert_supported(
+    converter: ImportConverter,
+    page: _SupportedPage,
+    user_ids: Mapping[int, int],
+    excluded: Set[int],
+) -> ConvertedPage:
+    runtime, losses = converter.runtime, converter.losses
+    channel, foreign, forwards = page
     snapshot = (await runtime.load_aggregate(converter.guild_id)).snapshot
     if snapshot is None:
         raise ImportSourceError("community_deleted")
@@ -142,8 +182,7 @@ async def convert_page(
 
 def _filter_supported(
     converter: ImportConverter, channel: Channel, page: Sequence[ForeignMessage]
-) -> tuple[list[ForeignMessage], dict[int, Forward | None]]:
-    """Return the importable messages, and the metadata of those that are forwards."""
+) -> _SupportedPage:
     losses, supported, forwards = (
         converter.losses,
         dict[int, ForeignMessage](),
@@ -162,7 +201,7 @@ def _filter_supported(
             supported[message.id], forwards[message.id] = unwrap_forward(message, losses)
         else:
             supported[message.id] = message
-    return list(supported.values()), forwards
+    return _SupportedPage(channel, list(supported.values()), forwards)
 
 
 async def _find_thread_starters(

@@ -19,6 +19,11 @@ _ATTACHMENT = re.compile(
 _DISCORD_HOSTS = "cdn.discordapp.com", "media.discordapp.net"
 
 
+def may_link_to_file(message: ForeignMessage) -> bool:
+    """Return whether `rewrite_links` may look for the files of earlier messages."""
+    return "/attachments/" in message.content
+
+
 async def rewrite_links(
     converter: ImportConverter,
     channel: Channel,
@@ -30,7 +35,7 @@ async def rewrite_links(
     A file link becomes a link to the containing message, so channel permissions protect it. `page`
     holds the files of messages that are not stored yet.
     """
-    if not (message.permalinks or "/attachments/" in message.content):
+    if not (message.permalinks or may_link_to_file(message)):
         return message
     base = f"{converter.runtime.settings.origin}/channels/{converter.guild_id}"
     max_length = converter.runtime.settings.limits.import_length

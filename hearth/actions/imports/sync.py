@@ -150,10 +150,7 @@ async def _import_messages(
     cursors, pending = await job.load_cursors(), iter(targets)
 
     async def import_channels() -> None:
-        for target in pending:
-            await asyncio.sleep(0)  # Unchanged threads never await, and there may be thousands.
-            gaps = importer.incomplete_message_ids(target.id) if revisit else []
-            await ChannelImporter(importer, throttle, target).run(cursors.get(target.id, 0), gaps)
+        await ChannelImporter(importer, throttle).run(pending, cursors, revisit=revisit)
 
     tasks = [
         asyncio.create_task(import_channels())

@@ -9,8 +9,8 @@ import unicodedata
 
 from msgspec import Meta
 
-_BIDI_CONTROLS = frozenset("\u202a\u202b\u202c\u202d\u202e\u2066\u2067\u2068\u2069")
-"""Characters that change the direction of the text around a name."""
+CONTROL_CHARACTERS = re.compile(r"[\x00-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]")
+"""Unicode's category Cc, and the characters that change the direction of the text around a name."""
 
 _BLANK = frozenset("\u115f\u1160\u2800\u3164\uffa0")
 """Letters and symbols that show nothing."""
@@ -43,7 +43,7 @@ def name_problem(name: str, min_length: int, max_length: int) -> tuple[str, str]
                 f"Must be between {min_length} and {max_length} in length.",
             )
         return "BASE_TYPE_MAX_LENGTH", f"Must be {max_length} or fewer in length."
-    if any(unicodedata.category(char) == "Cc" or char in _BIDI_CONTROLS for char in name):
+    if CONTROL_CHARACTERS.search(name):
         return "NAME_INVALID_CHARACTERS", "Must not contain control characters."
     if name and all(char in _BLANK or unicodedata.category(char) in _INVISIBLE for char in name):
         return "NAME_INVISIBLE", "Must contain a visible character."

@@ -53,8 +53,8 @@ def derive_author_id(guild_id: int, id_hash: str, attempt: int) -> int:
 def clean_display_name(text: str | None) -> str | None:
     """Sanitize a foreign name for display. Return None if nothing visible remains."""
     spaced = display_names.clean_name((text or "")[: MAX_NAME_LENGTH * 4])
-    chars = (char for char in spaced if display_names.name_problem(f"a{char}", 0, 2) is None)
-    name = truncate("".join(chars).encode(errors="replace").decode(), MAX_NAME_LENGTH).strip()
+    printable = display_names.CONTROL_CHARACTERS.sub("", spaced)
+    name = truncate(printable.encode(errors="replace").decode(), MAX_NAME_LENGTH).strip()
     return None if display_names.name_problem(name, 1, MAX_NAME_LENGTH) else name
 
 

@@ -27,7 +27,7 @@ from hearth.core.imports.foreign import (
     SourceSurvey,
 )
 from hearth.core.imports.ports import ImportSource, ImportSourceError
-from hearth.store.imports.archive import ImportArchive
+from hearth.store.imports.archive import MAY_BLOCK, ImportArchive
 from hearth.util import child_process
 from hearth.util.child_process import Process
 from hearth.util.parent_process import init_child
@@ -239,6 +239,7 @@ async def _serve(requests: BinaryIO, responses: BinaryIO) -> None:
             raise EOFError  # The server has ended.
         return _decode_frame(data)
 
+    MAY_BLOCK.set(True)
     options: ReaderOptions = receive()
     source: ImportSource | None = None
     pages: AsyncIterator[list[Any]] | None = None

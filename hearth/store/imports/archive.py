@@ -10,6 +10,7 @@ import unicodedata
 from collections.abc import AsyncIterator, Iterator
 from concurrent.futures import Executor
 from contextlib import suppress
+from contextvars import ContextVar
 from pathlib import Path
 from typing import TypeVar
 
@@ -42,6 +43,9 @@ _CODE_PAGES = "utf-8", "cp850", "cp852", "cp866", "cp857", "cp1252", "cp932", "g
 """Encodings of names in old zip files. Such a name is listed as if it were in code page 437."""
 
 _JUNK_FILES = frozenset({".DS_Store", "Thumbs.db", "desktop.ini"})
+
+MAY_BLOCK = ContextVar("may_block", default=False)
+"""Set this where the event loop has nothing else to do, so that reads need no thread."""
 
 T = TypeVar("T")
 
@@ -168,7 +172,11 @@ def encoding_variants(name: str) -> Iterator[str]:
 async def iterate_in_thread(
     items: Iterator[T], threads: Executor | None = None
 ) -> AsyncIterator[T]:
-    """Yield the items of a blocking iterator. Each step runs in a thread."""
+    """Yield the items of a blocking iterator. Each step runs in a thread, unless `MAY_BLOCK`."""
+    if MAY_BLOCK.get():
+        for item in items:
+            yield item
+        return
     boxed, loop = ((item,) for item in items), asyncio.get_running_loop()
     while box := await loop.run_in_executor(threads, next, boxed, None):
         yield box[0]

@@ -158,7 +158,7 @@ async def test_invitations_and_claims_need_the_old_service(scene: Scene, case: C
             "community_deleted",
             before("imports.convert_structure:find_conflicting_ids", DELETE_IMPORTED),
         ),
-        ("community_deleted", before("imports.convert_messages:convert_page", DELETE_IMPORTED)),
+        ("community_deleted", before("imports.convert_messages:convert_pages", DELETE_IMPORTED)),
         (
             "source_unreachable",
             fail("imports.sync:_sync_once", ImportSourceError("source_unreachable")),

@@ -53,7 +53,11 @@ async def _hold_without_bridge(job: ImportJob, guild: ForeignGuild) -> set[int]:
     snapshot = (await job.runtime.load_aggregate(guild.id)).snapshot
     if snapshot is None:
         return set()
-    held = [remote for remote in guild.channels if _is_wider_here(snapshot, guild, remote)]
+    held: list[ForeignChannel] = []
+    for remote in guild.channels:
+        await job.runtime.load.yield_if_due()  # Each comparison goes through all roles.
+        if _is_wider_here(snapshot, guild, remote):
+            held.append(remote)
     before = job.run.losses
     others = [loss for loss in before if loss.reason != _HELD]
     report = merge_losses(others, [ImportLoss(reason=_HELD, subject=each.name) for each in held])

@@ -57,10 +57,16 @@ class ImportQueries(BaseQueries):
         clause = "WHERE channel_id = ? AND first_id <= ? AND last_id >= ? ORDER BY last_id"
         return await self._few(IMPORTED_PAGES, clause, channel_id, last, first)
 
-    async def get_last_imported_id(self, channel_id: int) -> int:
-        """Return the greatest message ID in a channel's ledger, or 0."""
-        statement = "SELECT max(last_id) FROM imported_pages WHERE channel_id = ?"
-        return await self._value(statement, channel_id) or 0
+    async def get_last_imported_ids(self, channel_ids: Sequence[int]) -> dict[int, int]:
+        """Return the greatest message ID in the ledger of each channel that has one."""
+
+        def read(connection: SqlConnection) -> dict[int, int]:
+            condition, ids = connection.in_condition("id", channel_ids)
+            last_id = "(SELECT max(last_id) FROM imported_pages WHERE channel_id = channels.id)"
+            rows = connection.bulk(["id", last_id], f"FROM channels WHERE {condition}", (ids,))
+            return {channel_id: last_id for channel_id, last_id in rows if last_id}
+
+        return await self._database.read(read)
 
     async def find_conflicting_message_ids(
         self, message_ids: Sequence[int], channel_id: int
