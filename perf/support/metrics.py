@@ -45,6 +45,7 @@ _VISIT = "a first visit until it is quiet, with the offline copy"
 _UPLINK = "audio lost or late, and frame rate, worst viewer"
 _YEAR = "1 million messages, 10,000 files"
 _LIVED_IN = "three years old, 100,000 members, 21,000 threads"
+_BULK = "20,000 members, 4,500 threads, 55,000 messages"
 _WIDE = "the worst case, with ten times the data and the input"
 _COSTS = "CPU of leaders / workers / Cassandra / PostgreSQL / Valkey"
 _SPEECH_CASES = "speech: clean / quiet / with typing / with a fan"
@@ -139,6 +140,11 @@ METRICS = {
     "livedin.export": MetricLabel(
         LIVED_IN, _LIVED_IN, "time of an operator's export / the owner's", "×"
     ),
+    "bulk.import": MetricLabel(LIVED_IN, _BULK, "CPU of an import / a backup", "×"),
+    "bulk.export": MetricLabel(LIVED_IN, _BULK, "CPU of an export / a backup", "×"),
+    "bulk.download": MetricLabel(LIVED_IN, _BULK, "CPU of a data download / a backup", "×"),
+    "commands.help": MetricLabel(MEMORY, "`hearth --help`", "CPU / starting Python", "×"),
+    "commands.health": MetricLabel(MEMORY, "`hearth health`", "CPU / starting Python", "×"),
     "stalls.account": MetricLabel(
         TURNS, "one account's most expensive input", "longest event loop stall", "ms"
     ),
