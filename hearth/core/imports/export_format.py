@@ -59,7 +59,7 @@ def to_export_lines(values: Sequence[Struct]) -> bytes:
 
 def _stringify_ids(fields: Json) -> None:
     for key, value in fields.items():
-        kind = type(value)
+        kind = type(value)  # pyright: ignore[reportUnknownVariableType]
         if kind is str:
             continue
         if kind is int:
