@@ -5,8 +5,8 @@ from functools import partial
 
 from hearth.core.ids import MAX_ID
 from hearth.net.rest.archive.style import STYLE_PATH
+from perf.support.wide.fixture import Call, Case, Fixture
 from perf.support.wide.templates import Many
-from perf.support.wide.world import Call, Case, World
 
 PATHS = {
     "robots": "/robots.txt",
@@ -27,7 +27,7 @@ def list_archive_cases() -> Iterator[Case]:
         yield Case(route, partial(_prepare, path))
 
 
-async def _prepare(path: str, world: World) -> Call:
-    await world.filler.fill([Many(50, "public_reply")])
-    path = await world.filler.fill(path)
-    return partial(world.browser.request, "GET", path, headers={"Accept-Encoding": "gzip"})
+async def _prepare(path: str, fixture: Fixture) -> Call:
+    await fixture.filler.fill([Many(50, "public_reply")])
+    path = await fixture.filler.fill(path)
+    return partial(fixture.browser.request, "GET", path, headers={"Accept-Encoding": "gzip"})

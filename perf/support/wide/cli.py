@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from functools import partial
 
 from perf.support.harness import BenchmarkError, module_command
-from perf.support.wide.world import Call, Case, World
+from perf.support.wide.fixture import Call, Case, Fixture
 
 COMMANDS = {
     "admin alert list": "",
@@ -130,13 +130,13 @@ def list_cli_cases() -> Iterator[Case]:
         yield Case(command, partial(_prepare, f"{command} {arguments}"))
 
 
-async def _prepare(line: str, world: World) -> Call:
-    words = (await world.filler.fill(line)).split()
-    folder = tempfile.mkdtemp(dir=world.copy.data.parent)
+async def _prepare(line: str, fixture: Fixture) -> Call:
+    words = (await fixture.filler.fill(line)).split()
+    folder = tempfile.mkdtemp(dir=fixture.copy.data.parent)
     inherited = {name: value for name, value in os.environ.items() if "HEARTH_" not in name}
     settings = {
-        "HEARTH_SERVER_DATA": str(world.copy.data),
-        "HEARTH_HTTP_LISTEN": world.copy.url.removeprefix("http://"),
+        "HEARTH_SERVER_DATA": str(fixture.copy.data),
+        "HEARTH_HTTP_LISTEN": fixture.copy.url.removeprefix("http://"),
     }
 
     async def run() -> None:

@@ -7,14 +7,14 @@ from typing import Any, NamedTuple
 
 from hearth.net.gateway import protocol as op
 from perf.support.wide.clients import Socket
+from perf.support.wide.fixture import Call, Case, Fixture
 from perf.support.wide.templates import Many, Text
-from perf.support.wide.world import Call, Case, World
 from tests.support.harness import ALL_INTENTS
 from tests.support.sweeps.recipes import IN_GUILD
 
 
 class Payload(NamedTuple):
-    """What a kind of user sends. The answer is the first message that contains `until`."""
+    """A payload that a kind of user sends. The answer is the first message that contains `until`."""
 
     op: int
     data: Any
@@ -104,25 +104,25 @@ def list_gateway_cases() -> Iterator[Case]:
         yield Case(name, partial(_prepare, payload))
 
 
-async def _prepare(payload: Payload, world: World) -> Call:
+async def _prepare(payload: Payload, fixture: Fixture) -> Call:
     for kind in payload.given.split():
-        await world.tenant.get(kind)
-    token = await world.get_token(payload.by)
+        await fixture.tenant.get(kind)
+    token = await fixture.get_token(payload.by)
     identify: dict[str, object] = {"token": token, "properties": {}}
     if token.startswith("Bot "):
         identify["intents"] = ALL_INTENTS
-    socket = await world.connect()
+    socket = await fixture.connect()
     if payload.op == op.IDENTIFY:
         return partial(socket.send, op.IDENTIFY, identify, payload.until)
-    ready = await world.clients.run(socket.send(op.IDENTIFY, identify, '"READY"'))
+    ready = await fixture.clients.run(socket.send(op.IDENTIFY, identify, '"READY"'))
     if payload.op == op.RESUME:
-        await world.clients.run(socket.drop())
-        await world.filler.fill(payload.data)
+        await fixture.clients.run(socket.drop())
+        await fixture.filler.fill(payload.data)
         resume = {"token": token, "session_id": json.loads(ready)["d"]["session_id"], "seq": 1}
-        return partial((await world.connect()).send, op.RESUME, resume, payload.until)
-    data = await world.filler.fill(payload.data)
-    await world.settle(0.1)
-    await world.clients.run(_skip_events(socket))
+        return partial((await fixture.connect()).send, op.RESUME, resume, payload.until)
+    data = await fixture.filler.fill(payload.data)
+    await fixture.settle(0.1)
+    await fixture.clients.run(_skip_events(socket))
     return partial(socket.send, payload.op, data, payload.until)
 
 

@@ -13,9 +13,9 @@ from hearth.core.operations import OPERATIONS
 from hearth.net.admin_client import send_admin_request
 from perf.support.harness import BenchmarkError
 from perf.support.wide import files
+from perf.support.wide.fixture import Call, Case, Fixture
 from perf.support.wide.inputs import DOWNLOADS, FILE_INPUTS, INPUTS, WITH_FILES
 from perf.support.wide.templates import Filler
-from perf.support.wide.world import Call, Case, World
 from tests.support.growth.cases import all_cases
 from tests.support.sweeps.requests import Request
 
@@ -42,11 +42,11 @@ def list_console_cases() -> Iterator[Case]:
             yield Case(case.label, partial(_prepare_for_operator, case.request), case.job)
 
 
-async def _fill(request: Request, world: World) -> dict[str, Any]:
-    await world.tenant.id(request.by)
-    parts = await world.filler.fill(request.parts)
+async def _fill(request: Request, fixture: Fixture) -> dict[str, Any]:
+    await fixture.tenant.id(request.by)
+    parts = await fixture.filler.fill(request.parts)
     for kind in request.given:
-        await world.tenant.get(kind)
+        await fixture.tenant.get(kind)
     return parts
 
 
@@ -56,39 +56,39 @@ async def _stream(content: bytes) -> AsyncIterator[bytes]:
         yield content[start : start + CHUNK_BYTES]
 
 
-async def _prepare(request: Request, create_files: Files, world: World) -> Call:
-    operation, parts = OPERATIONS[request.name], await _fill(request, world)
+async def _prepare(request: Request, create_files: Files, fixture: Fixture) -> Call:
+    operation, parts = OPERATIONS[request.name], await _fill(request, fixture)
     headers = {"Accept-Encoding": "gzip", "X-GitHub-Event": "push"}
     if request.by != "anonymous":
-        headers["Authorization"] = await world.get_token(request.by)
+        headers["Authorization"] = await fixture.get_token(request.by)
     data: object = None
     if request.file:
         data = form = aiohttp.FormData({"payload_json": json.dumps(parts["body"])})
-        for index, file in enumerate(create_files(world.filler)):
+        for index, file in enumerate(create_files(fixture.filler)):
             form.add_field(request.file.format(index), _stream(file.content), filename=file.name)
     elif operation.body is not None:
         data = json.dumps(parts["body"]).encode()
         headers["Content-Type"] = "application/json"
     path = f"/api/v10{operation.path.format_map(parts['path'])}"
-    send = partial(world.browser.request, operation.method, path)
+    send = partial(fixture.browser.request, operation.method, path)
     return partial(send, params=parts["query"], data=data, headers=headers)
 
 
-async def _prepare_download(create_files: Files, query: str, world: World) -> Call:
-    upload = await _prepare(WITH_FILES, create_files, world)
-    await world.clients.run(upload())
-    newest, *_ = await world.tenant.call("list_messages")
+async def _prepare_download(create_files: Files, query: str, fixture: Fixture) -> Call:
+    upload = await _prepare(WITH_FILES, create_files, fixture)
+    await fixture.clients.run(upload())
+    newest, *_ = await fixture.tenant.call("list_messages")
     url = urlsplit(str(newest["attachments"][0]["proxy_url"]))
-    return partial(world.browser.request, "GET", f"{url.path}?{url.query}{query}")
+    return partial(fixture.browser.request, "GET", f"{url.path}?{url.query}{query}")
 
 
-async def _prepare_for_operator(request: Request, world: World) -> Call:
-    parts = await _fill(request, world)
+async def _prepare_for_operator(request: Request, fixture: Fixture) -> Call:
+    parts = await _fill(request, fixture)
     params = {name: int(value) for name, value in parts["path"].items()}
     call = {"operation": request.name, "params": params, "body": parts["body"]}
 
     async def send() -> None:
-        reply = send_admin_request(world.copy.data / "admin.sock", call)
+        reply = send_admin_request(fixture.copy.data / "admin.sock", call)
         if "error" in reply:
             raise BenchmarkError(json.dumps(reply["error"]))
 

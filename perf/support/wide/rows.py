@@ -1,4 +1,4 @@
-"""What each part of the `wide` benchmark receives and yields."""
+"""The options that each part of the `wide` benchmark receives, and the rows that it yields."""
 
 import re
 from collections.abc import Callable, Iterable

@@ -15,10 +15,10 @@ from msgspec import structs
 from hearth.util.memory import tune_gc
 from perf.support.harness import BenchmarkError, progress
 from perf.support.wide.clients import ClientThread
+from perf.support.wide.fixture import Call, Case, Fixture
 from perf.support.wide.meters import TimedLoop, Work, measure_memory, measure_time
 from perf.support.wide.rows import SIZES, Cost, Row, Run
 from perf.support.wide.server import RunningCopy, run_copy
-from perf.support.wide.world import Call, Case, World
 from tests.support.growth.meter import Meter
 from tests.support.growth.server import SweptServer
 from tests.support.growth.sweep import CALL_S, PREPARATION_S
@@ -54,7 +54,7 @@ SLOW_CASE_S = 10
 Measure = Callable[[Work, ClientThread], Awaitable[Cost]]
 
 
-async def _prepare_nothing(world: World) -> Call:
+async def _prepare_nothing(fixture: Fixture) -> Call:
     return partial(asyncio.sleep, 0)
 
 
@@ -104,14 +104,14 @@ class _Bench:
     async def _run(self, case: Case, measure: Measure) -> Cost:
         if self._copy is None:
             self._copy = await self._stack.enter_async_context(run_copy(self._server))
-        async with aclosing(World(self._copy, self._size, self._seed, self._clients)) as world:
-            call = await case.prepare(world)
-            world.start_consumers()
-            await world.settle(PREPARATION_S)
+        async with aclosing(Fixture(self._copy, self._size, self._seed, self._clients)) as fixture:
+            call = await case.prepare(fixture)
+            fixture.start_consumers()
+            await fixture.settle(PREPARATION_S)
 
             async def work() -> None:
                 await self._clients.run(call())
-                await world.settle(CALL_S, case.job)
+                await fixture.settle(CALL_S, case.job)
 
             gc.collect(0)
             before = self._server.meter.statements

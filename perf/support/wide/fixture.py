@@ -1,4 +1,4 @@
-"""What a case gets to prepare its call."""
+"""A case, and the fixture with which it prepares its call."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Coroutine
@@ -15,7 +15,7 @@ CONSUMERS = "unread", "attachments", "search", "crossposts", "notifications", "c
 """The jobs that follow what a request stores."""
 
 
-class World:
+class Fixture:
     """One case's view of a server. `tenant` and `filler` create objects, and `browser` calls."""
 
     def __init__(self, copy: RunningCopy, size: int, seed: int, clients: ClientThread) -> None:
@@ -63,12 +63,12 @@ class World:
 
 
 Call = Callable[[], Coroutine[Any, Any, object]]
-"""What a caller does. It runs in the `ClientThread`."""
+"""A caller's work. It runs in the `ClientThread`."""
 
 
 class Case(NamedTuple):
     """Something to measure. Its name starts with the feature. `job` finishes its work."""
 
     name: str
-    prepare: Callable[[World], Awaitable[Call]]
+    prepare: Callable[[Fixture], Awaitable[Call]]
     job: str = ""
