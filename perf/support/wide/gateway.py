@@ -14,7 +14,7 @@ from tests.support.sweeps.recipes import IN_GUILD
 
 
 class Payload(NamedTuple):
-    """A payload that a kind of user sends. The answer is the first message that contains `until`."""
+    """A payload from a kind of user. The answer is the first message that contains `until`."""
 
     op: int
     data: Any
