@@ -554,8 +554,8 @@ class GatewayConnection(WebSocketConnection):
                 self.request_reconnect()  # A leader or the broker is away.
         elif isinstance(request, Resume):
             await self._resume(request)
-        elif self.session is not None:
-            with on_behalf_of(self.session.user_id):
+        else:
+            with on_behalf_of(0 if self.session is None else self.session.user_id):
                 await share_loop()
             if self.session is not None and not await self._run_command(self.session, request):
                 self.close(DECODE_ERROR)

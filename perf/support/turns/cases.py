@@ -63,7 +63,16 @@ def fullest_message(part: str) -> dict[str, Any]:
     for number in range(10):
         url = f"https://a.example/{number}" + repeat("%41_", 2000)
         text = f"{number}{repeat(part, 590)}"
-        embeds.append({"description": text, "url": url, "image": {"url": url + "a"}})
+        embeds.append(
+            {
+                "description": text,
+                "url": url,
+                "image": {"url": url + "a"},
+                "thumbnail": {"url": url + "b"},
+                "author": {"name": "a", "url": url + "c", "icon_url": url + "d"},
+                "footer": {"text": "a", "icon_url": url + "e"},
+            }
+        )
     return {"content": repeat(part, 4000), "embeds": embeds}
 
 

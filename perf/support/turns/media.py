@@ -1,5 +1,7 @@
 """Generates the GIFs and images that are expensive to process."""
 
+# pyright: reportUnknownMemberType=false
+
 import random
 from collections.abc import Callable
 from io import BytesIO

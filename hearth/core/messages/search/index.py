@@ -230,6 +230,9 @@ class SearchIndex(Protocol):
 
 # Documents
 
+MAX_URLS_LENGTH = 8000
+"""How much of a message's embed and button URLs is indexed. They can total 120,000 characters."""
+
 
 def build_document(
     message: Message, aggregate_id: int, author_type: str, *, pinned: bool, replied_to: int | None
@@ -242,9 +245,19 @@ def build_document(
     if replied_to is not None:
         unique_tags[f"r{replied_to}"] = None
     text = f" {PHRASE_BREAK} ".join(
-        [" ".join(_index_words(part.text)) for part in message_parts(message)]
+        [" ".join(_index_words(source)) for source in _list_sources(message)]
     )
     return SearchDocument(message.id, message.channel_id, " ".join(unique_tags), text)
+
+
+def _list_sources(message: Message) -> list[str]:
+    """Return a message's texts. Its URLs are cut if they are too long together."""
+    parts = message_parts(message)
+    lengths = [len(text) for kind, text in parts if kind == "url"]
+    if sum(lengths) <= MAX_URLS_LENGTH:
+        return [part.text for part in parts]
+    share = MAX_URLS_LENGTH // len(lengths)
+    return [text[:share] if kind == "url" else text for kind, text in parts]
 
 
 def _index_words(source: str) -> list[str]:
