@@ -11,10 +11,11 @@ import own from "../../parts/moderation/reports/cases.module.css";
 import { Button } from "../../ui/Button.tsx";
 import { Choice, TextArea, TextField } from "../../ui/Field.tsx";
 import { attempt, say } from "../../ui/toast.tsx";
-import { State, timeOf } from "../moderation/Queue.tsx";
+import { CARDS_PER_STEP, State, timeOf } from "../moderation/Queue.tsx";
 import { Context } from "../moderation/Reports.tsx";
 import { BanDialog } from "./community/Bans.tsx";
 import { askToDelete } from "./community/Messages.tsx";
+import { GradualFor } from "../../ui/Gradual.tsx";
 import { Buttons, createList, Empty, FormDialog, Link, Loaded, More, Page, steadily } from "./pieces.tsx";
 import styles from "./shared.module.css";
 import { Name, type Named } from "./shared.tsx";
@@ -81,7 +82,7 @@ function Queue(props: { kind: Kind; decided: boolean; guild?: Id }): JSX.Element
       {() => (
         <Show when={rows().length} fallback={<Empty>{props.decided ? cases.queue.noneDecided : cases[kind].none}</Empty>}>
           <ul class={`${own.cards} ${styles.cases}`}>
-            <For each={rows()}>{(one) => <li class={own.card}>{"category" in one ? <Reported one={one} onChange={list.reload} /> : <Appealed one={one} onChange={list.reload} />}</li>}</For>
+            <GradualFor each={rows()} step={CARDS_PER_STEP}>{(one) => <li class={own.card}>{"category" in one ? <Reported one={one} onChange={list.reload} /> : <Appealed one={one} onChange={list.reload} />}</li>}</GradualFor>
           </ul>
           <More list={list} />
         </Show>

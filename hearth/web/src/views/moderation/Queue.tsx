@@ -13,11 +13,15 @@ import { nameIn } from "../../store/guilds/guilds.ts";
 import { today } from "../../store/time/clock.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Choice, TextArea } from "../../ui/Field.tsx";
+import { GradualFor } from "../../ui/Gradual.tsx";
 import { steady } from "../../ui/Rows.tsx";
 import { attempt, say } from "../../ui/toast.tsx";
 import { LoadError } from "../../ui/loading/LoadError.tsx";
 import styles from "../settings/Settings.module.css";
 import { createEntrySignal } from "../../ui/history/entries.ts";
+
+/** A card quotes several messages, so a few of them fill the screen. */
+export const CARDS_PER_STEP = 10;
 
 export const timeOf = (iso: string): string => stampWithin(Date.parse(iso), today());
 
@@ -43,9 +47,9 @@ export function Queue<Kind extends keyof Queues>(props: { guildId: Id; kind: Kin
       <Choice plain label={text.queue.show} value={shown()} options={[["open", text.queue.open], ["decided", text.queue.decided]]} onChange={setShown} />
       <LoadError of={found}>
         <ul ref={cards} class={own.cards} onClick={keepFocus}>
-          <For each={list} fallback={<li class="soft">{found.loading ? "…" : shown() === "open" ? words.none : text.queue.noneDecided}</li>}>
+          <GradualFor each={list} step={CARDS_PER_STEP} fallback={<li class="soft">{found.loading ? "…" : shown() === "open" ? words.none : text.queue.noneDecided}</li>}>
             {(one) => <li class={own.card}>{props.children(one)}</li>}
-          </For>
+          </GradualFor>
         </ul>
       </LoadError>
       <Show when={list.length >= pages() * PAGE}>
