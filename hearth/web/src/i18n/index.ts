@@ -62,6 +62,8 @@ async function loadFirstPart(request = fetchPart("first"), retries = 2): Promise
 
 // Modules that import this one run after their texts have arrived.
 const first = language === "en" ? undefined : await loadFirstPart(globalThis.window?.firstTexts);
+/** `toLocaleString` would build a formatter for each number. */
+let numbers: Intl.NumberFormat | undefined;
 let translator = first && createTranslator(language, first.catalog, first.sources);
 
 /** Load the translation of everything outside the main bundle. Return false after a failure. */
@@ -99,7 +101,7 @@ type Values = Record<string, JSX.Element>;
 function fill(text: string, values: Values): JSX.Element {
   const parts = text.split(/\{(\w+)\}/).map((part, at) => {
     const value = at % 2 ? values[part] : named(part);
-    return typeof value === "number" ? value.toLocaleString(language) : value;
+    return typeof value === "number" ? (numbers ??= new Intl.NumberFormat(language)).format(value) : value;
   });
   return parts.every((part) => typeof part === "string") ? parts.join("") : parts;
 }

@@ -41,6 +41,8 @@ export default function Hints(): JSX.Element {
 
 function Hint(): JSX.Element {
   const [busy, setBusy] = createSignal(false);
+  // Asking for the permission blocks on the browser's process, and the offer is rendered with each visit to its channel.
+  const needsApp = obstacle() === "home";
   const notify = async () => {
     setBusy(true);
     if (await attempt(turnOn)) say(text.notify.done);
@@ -62,7 +64,7 @@ function Hint(): JSX.Element {
       <Match when={currentHint() === "notify"}>
         <Offer>
           <section class={styles.hint} aria-label={text.notify.offer}>
-            <Show when={obstacle() !== "home"} fallback={<p>{text.notify.home({ share: <Icon name="share" size={16} class={styles.icon} /> })}</p>}>
+            <Show when={!needsApp} fallback={<p>{text.notify.home({ share: <Icon name="share" size={16} class={styles.icon} /> })}</p>}>
               <p>{text.notify.offer}</p>
               <Button kind="quiet" busy={busy()} class={styles.yes} onClick={() => void notify()}>
                 {text.notify.on}

@@ -2,7 +2,7 @@
 import { untrack } from "solid-js";
 import { unwrap } from "solid-js/store";
 import { compare } from "../../../core/api/snowflake.ts";
-import { type Channel, ChannelType, type Id, RelationshipType } from "../../../core/api/types.ts";
+import { type Channel, ChannelType, type Guild, type Id, RelationshipType } from "../../../core/api/types.ts";
 import { fit } from "../../../core/text/fit.ts";
 import { isArchived, isAside, isForum, isThread } from "../../../core/threads/threads.ts";
 import { switcher as text } from "../../../i18n/switcher.ts";
@@ -37,7 +37,8 @@ export const WORD_MATCH = 3;
 
 const collator = new Intl.Collator();
 const joinNote = (...parts: (string | false | null | undefined)[]) => [...new Set(parts)].filter(Boolean).join(" · ");
-const accountNames = (id: Id) => [users[id]?.username ?? "", userName(users[id])];
+const accountOf = (id: Id) => unwrap(users)[id];
+const accountNames = (id: Id) => [accountOf(id)?.username ?? "", userName(accountOf(id))];
 
 type Nicknames = Map<Id, string[]>;
 
@@ -54,12 +55,12 @@ function ofUser(id: Id, known: Nicknames, channel?: Channel): Destination {
   const name = nameIn(undefined, id);
   const nicknames = new Set(known.get(id));
   nicknames.delete(name);
-  const note = joinNote(`@${users[id]?.username ?? name}`, ...nicknames);
+  const note = joinNote(`@${accountOf(id)?.username ?? name}`, ...nicknames);
   return { id, prefix: "@", name, aliases: [...accountNames(id), ...nicknames].filter((alias) => alias !== name), note, channel };
 }
 
 function ofChannel(channel: Channel, nicknames: Nicknames): Destination {
-  const { id, type, recipient_ids: recipients = [] } = channel;
+  const { id, type, recipient_ids: recipients = [] } = unwrap(channel);
   if (type === ChannelType.DM && recipients[0]) return ofUser(recipients[0], nicknames, channel);
   const name = channelName(channel);
   if (!channel.guild_id) {
@@ -75,12 +76,17 @@ function ofChannel(channel: Channel, nicknames: Nicknames): Destination {
   return { id, prefix: isVoice(channel) ? "!" : "#", name, aliases: [], note, channel };
 }
 
-/** Return all conversations and communities. Those that would look the same are numbered by age. */
+/** Return all conversations and communities. The caller updates when one comes or goes, without subscribing to each name. */
 export function listPlaces(): Destination[] {
-  const conversations = Object.values(channels).filter(
-    (channel) => (isWritten(channel) || isForum(channel)) && isSuggestible(channel),
-  );
-  const communities = guildList().map(({ id, name }): Destination => ({
+  const [allChannels, allGuilds] = [Object.values(channels), guildList()];
+  return untrack(() => describePlaces(allChannels, allGuilds));
+}
+
+/** Places that would look the same are numbered by age. */
+function describePlaces(allChannels: Channel[], allGuilds: Guild[]): Destination[] {
+  const isListed = (channel: Channel) => (isWritten(channel) || isForum(channel)) && isSuggestible(channel);
+  const conversations = allChannels.filter((channel) => isListed(unwrap(channel)));
+  const communities = allGuilds.map(({ id, name }): Destination => ({
     id,
     prefix: "*",
     name,
@@ -160,7 +166,7 @@ export function rankDestinations(all: Destination[], query: string, current: Cha
     query.trim() && (prefix === "!" || channel?.type === ChannelType.GROUP_DM) ? 0.5 : 0;
   const ranked = all
     .flatMap((destination) => {
-      const match = score(destination, query);
+      const match = query ? score(destination, query) : 1;
       return match ? { destination, match: match - penalty(destination), priority: priority(destination, current) } : [];
     })
     .toSorted((a, b) => b.match - a.match || b.priority - a.priority || collator.compare(a.destination.name, b.destination.name))
