@@ -15,6 +15,7 @@ import type { Reducers } from "../events.ts";
 import { confirmedFocus } from "../messages/focus.ts";
 import { markStale } from "../notifications/stale.ts";
 import { guildList, guilds, memberOf, nameIn, roles } from "./guilds.ts";
+import { sharedMemo } from "../shell/memos.ts";
 import { place } from "../shell/place.ts";
 import { myId } from "../users/session.ts";
 import { isFuture } from "../time/clock.ts";
@@ -54,6 +55,13 @@ export function isPrivate(channel: Channel): boolean {
   return channel.type === ChannelType.DM || channel.type === ChannelType.GROUP_DM;
 }
 
+const byGuild = sharedMemo(() => Map.groupBy(Object.values(channels), (channel) => channel.guild_id ?? undefined));
+
+/** Return a community's channels and loaded threads, or without an ID, the DMs and groups. It reads no other channels. */
+export function channelsOf(guildId: Id | undefined): readonly Channel[] {
+  return byGuild().get(guildId) ?? [];
+}
+
 export interface Branch {
   category: Channel | null;
   channels: Channel[];
@@ -64,12 +72,13 @@ export interface Branch {
  * Channels of a category that the person can't see form a branch without a heading, so they stay together.
  */
 export function channelTree(guildId: Id): Branch[] {
-  const all = Object.values(channels).filter((one) => one.guild_id === guildId && !isThread(one) && keptWhileViewing(guildId, one) !== 0n);
+  const all = channelsOf(guildId).filter((one) => !isThread(one) && keptWhileViewing(guildId, one) !== 0n);
   const order = (a: Channel, b: Channel) =>
     Number(isVoice(a)) - Number(isVoice(b)) || (a.position ?? 0) - (b.position ?? 0) || compare(a.id, b.id);
   const categories = all.filter((one) => one.type === ChannelType.CATEGORY).sort(order);
   const known = new Set(categories.map((one) => one.id));
-  const within = (id: Id | null) => all.filter((one) => one.type !== ChannelType.CATEGORY && (one.parent_id ?? null) === id).sort(order);
+  const children = Map.groupBy(all.filter((one) => one.type !== ChannelType.CATEGORY), (one) => one.parent_id ?? null);
+  const within = (id: Id | null) => children.get(id)?.sort(order) ?? [];
   const hidden = [...new Set(all.flatMap((one) => (one.parent_id && !known.has(one.parent_id) ? one.parent_id : [])))].sort(compare);
   return [
     { category: null, channels: within(null) },
@@ -84,7 +93,7 @@ export function isVoice(channel: Channel): boolean {
 
 /** Return DMs and groups, the one with the newest message first. */
 export function privateList(): Channel[] {
-  return Object.values(channels)
+  return channelsOf(undefined)
     .filter(isPrivate)
     .sort((a, b) => compare(newer(b.last_message_id, b.id) as Id, newer(a.last_message_id, a.id) as Id));
 }

@@ -8,6 +8,7 @@ import { type Emoji, type Guild, type Id, isWebhook, type Member, type Presence,
 import { serverNow } from "../../core/time/serverClock.ts";
 import type { Reducers } from "../events.ts";
 import { LARGE_GUILD_MEMBERS } from "../messages/focus.ts";
+import { sharedMemo, sharedMemos } from "../shell/memos.ts";
 import { nicknameOf } from "../users/relationships.ts";
 import { myId } from "../users/session.ts";
 import { learn, setStatus, userName, users } from "../users/users.ts";
@@ -64,17 +65,23 @@ function shown(d: Whole): Guild {
 const byId = <T extends { id: Id }>(list: T[]): Record<Id, T> => Object.fromEntries(list.map((one) => [one.id, one]));
 const byUser = (list: Member[]): Record<Id, Member> => Object.fromEntries(list.map((one) => [one.user.id, one]));
 
+const sortedGuilds = sharedMemo(() => Object.values(guilds).sort((a, b) => a.joined_at.localeCompare(b.joined_at) || compare(a.id, b.id)));
+
 /** Return the guilds in the order in which the person joined them. */
 export function guildList(): Guild[] {
-  return Object.values(guilds).sort((a, b) => a.joined_at.localeCompare(b.joined_at) || compare(a.id, b.id));
+  return [...sortedGuilds()];
 }
+
+const sortedRoles = sharedMemos((guildId) =>
+  Object.values(roles[guildId] ?? {}).sort(
+    (a, b) =>
+      Number(a.id === guildId) - Number(b.id === guildId) || b.position - a.position || compare(a.id, b.id),
+  ),
+);
 
 /** Return a guild's roles, the highest first and @everyone last. */
 export function rolesOf(guildId: Id): Role[] {
-  return Object.values(roles[guildId] ?? {}).sort(
-    (a, b) =>
-      Number(a.id === guildId) - Number(b.id === guildId) || b.position - a.position || compare(a.id, b.id),
-  );
+  return [...sortedRoles(guildId)];
 }
 
 /** Return whether a guild is small, and the page has caught up with it, so that its members and their statuses are current. */

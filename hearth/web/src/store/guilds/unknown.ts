@@ -4,7 +4,7 @@ import type { Channel, Id } from "../../core/api/types.ts";
 import { deleteKeys } from "../deleteKeys.ts";
 import type { Reducers } from "../events.ts";
 import { myId } from "../users/session.ts";
-import { channels, may, removedThreads } from "./channels.ts";
+import { channels, channelsOf, may, removedThreads } from "./channels.ts";
 
 /** An event announces a channel's return, but not that of a thread that the user hasn't joined. */
 const [unknown, setUnknown] = createStore<Record<Id, "channel" | "thread">>({});
@@ -26,7 +26,7 @@ function retryThreads(): void {
 
 /** Moderators see private threads. Everyone else gains threads only with their channel, or by being added. */
 function retryIfModerator(guildId: Id): void {
-  if (Object.values(channels).some((channel) => channel.guild_id === guildId && may(channel, "MANAGE_THREADS"))) retryThreads();
+  if (channelsOf(guildId).some((channel) => may(channel, "MANAGE_THREADS"))) retryThreads();
 }
 
 export const reducers: Reducers = {

@@ -1,11 +1,11 @@
 // The numbers that stand for several rows. Each is the sum of the badges in the list that it leads to.
 import { createMemo, createRoot } from "solid-js";
-import { channels, isPrivate } from "../guilds/channels.ts";
+import { channelsOf, isPrivate } from "../guilds/channels.ts";
 import { friendRequestCount } from "../users/relationships.ts";
 import { mentionsIn, totalMentions } from "./reads.ts";
 
 function countUnreadDms(): number {
-  const dms = Object.values(channels).filter(isPrivate);
+  const dms = channelsOf(undefined).filter(isPrivate);
   return dms.reduce((total, channel) => total + mentionsIn(channel), 0);
 }
 

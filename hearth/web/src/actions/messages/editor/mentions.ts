@@ -11,7 +11,7 @@ import {
 } from "../../../core/messages/editor/mentions.ts";
 import { Refusal } from "../../../core/api/refusal.ts";
 import { type Channel, ChannelType, type Id, type Member, type Role } from "../../../core/api/types.ts";
-import { channelName, channels, may } from "../../../store/guilds/channels.ts";
+import { channelName, channels, channelsOf, may } from "../../../store/guilds/channels.ts";
 import { guilds, members, nameIn, noteMember, rolesOf } from "../../../store/guilds/guilds.ts";
 import { myId } from "../../../store/users/session.ts";
 import { userName, users } from "../../../store/users/users.ts";
@@ -42,7 +42,7 @@ export function mentionableRoles({ guildId, channel }: Scope): Role[] {
 
 export function mentionableChannels({ guildId }: Scope): Channel[] {
   if (!guildId) return [];
-  return Object.values(channels).filter(({ guild_id, type }) => guild_id === guildId && type !== ChannelType.CATEGORY);
+  return channelsOf(guildId).filter(({ type }) => type !== ChannelType.CATEGORY);
 }
 
 export function directoryOf(scope: Scope): Directory {

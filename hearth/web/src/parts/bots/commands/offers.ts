@@ -7,7 +7,7 @@ import { fit } from "../../../core/text/fit.ts";
 import type { Invocation } from "../../../core/bots/interactions.ts";
 import { type Channel, ChannelType, type Id } from "../../../core/api/types.ts";
 import { commands as words } from "../../../i18n/commands.ts";
-import { channelName, channels, isSuggestible, isVoice } from "../../../store/guilds/channels.ts";
+import { channelName, channels, channelsOf, isSuggestible, isVoice } from "../../../store/guilds/channels.ts";
 import { members, nameIn, rolesOf } from "../../../store/guilds/guilds.ts";
 import { myId } from "../../../store/users/session.ts";
 import { users } from "../../../store/users/users.ts";
@@ -33,7 +33,7 @@ function all(option: Option, channel: Channel): Offer[] {
   if (option.choices) return option.choices.map((one) => ({ label: labelOf(one), value: one.value }));
   if (option.type === OptionType.BOOLEAN) return [{ label: words.yes, value: true }, { label: words.no, value: false }];
   if (option.type === OptionType.CHANNEL) {
-    return (guildId ? Object.values(channels).filter((one) => one.guild_id === guildId && isSuggestible(one)) : [channel])
+    return (guildId ? channelsOf(guildId).filter(isSuggestible) : [channel])
       .filter((one) => option.channel_types?.includes(one.type) ?? true)
       .map((one) => ({
         label: channelName(one),

@@ -9,7 +9,7 @@ import { home } from "../../../i18n/home.ts";
 import { DraftMark, showsDraft } from "./DraftMark.tsx";
 import { shell } from "../../../i18n/shell.ts";
 import { threadLinks } from "../../../i18n/threadLinks.ts";
-import { channelName, channels, isRestricted, isVoice, isWritten, may, mayIn, publicChannel } from "../../../store/guilds/channels.ts";
+import { channelName, channelsOf, isRestricted, isVoice, isWritten, may, mayIn, publicChannel } from "../../../store/guilds/channels.ts";
 import { guilds } from "../../../store/guilds/guilds.ts";
 import { isHiddenByMute, mutedChannel } from "../../../store/notifications/notify.ts";
 import { isOnScreen, isOpenChannel, setPane } from "../../../store/shell/place.ts";
@@ -68,8 +68,8 @@ export function ChannelTree(props: { guildId: string }): JSX.Element {
   /** The joined threads and the one on screen, by the ID of their channel. */
   const threads = createMemo(() => {
     const found: Record<Id, Channel[]> = {};
-    for (const one of Object.values(channels)) {
-      if (isThread(one) && one.guild_id === props.guildId && (!isAside(one) || mentionsIn(one) || isOnScreen(one.id))) (found[one.parent_id as Id] ??= []).push(one);
+    for (const one of channelsOf(props.guildId)) {
+      if (isThread(one) && (!isAside(one) || mentionsIn(one) || isOnScreen(one.id))) (found[one.parent_id as Id] ??= []).push(one);
     }
     return found;
   });

@@ -7,7 +7,7 @@ import { type Channel, ChannelType, type Id } from "../../../core/api/types.ts";
 import { why } from "../../../core/guilds/why.ts";
 import { serverNow } from "../../../core/time/serverClock.ts";
 import { permissions } from "../../../i18n/permissions.ts";
-import { channelName, channels, may, worldOf } from "../../../store/guilds/channels.ts";
+import { channelName, channels, channelsOf, may, worldOf } from "../../../store/guilds/channels.ts";
 import { members, nameIn, rolesOf } from "../../../store/guilds/guilds.ts";
 import { Button, IconButton } from "../../../ui/Button.tsx";
 import { SelectField } from "../../../ui/Field.tsx";
@@ -157,7 +157,7 @@ export function Overwrites(props: { channelId: Id; expanded: boolean }): JSX.Ele
 
 /** Which other channels a change applies to: those of a category, or a channel's relation to its category. */
 function Shared(props: { channel: Channel; disabled: boolean }): JSX.Element {
-  const all = () => Object.values(channels).filter((one) => one.guild_id === props.channel.guild_id);
+  const all = () => [...channelsOf(props.channel.guild_id)];
   const parts = createMemo(() => followers(props.channel, all()));
   const category = () => channels[props.channel.parent_id ?? ""];
   const names = (list: Channel[]) => ({ count: list.length, list: list.map((one) => `#${channelName(one)}`).join(", ") });

@@ -4,14 +4,14 @@ import { moveChannels } from "../../../actions/guilds/channels/channelOrder.ts";
 import { moves, type Spot, step } from "../../../core/guilds/channels/order.ts";
 import { type Channel, ChannelType, type Id } from "../../../core/api/types.ts";
 import { shell } from "../../../i18n/shell.ts";
-import { channelName, channels, channelTree, may } from "../../../store/guilds/channels.ts";
+import { channelName, channels, channelsOf, channelTree, may } from "../../../store/guilds/channels.ts";
 import { isFavorite } from "../../../store/users/favorites.ts";
 import { attempt } from "../../../ui/toast.tsx";
 import { memberDropAction } from "../../voice/memberDrag.ts";
 
 const text = shell.channels;
 
-const all = (guildId: Id) => Object.values(channels).filter((one) => one.guild_id === guildId && (one.type < 10 || one.type > 12));
+const all = (guildId: Id) => channelsOf(guildId).filter((one) => one.type < 10 || one.type > 12);
 
 /** The channel that is being dragged. */
 const [dragged, setDragged] = createSignal<Channel | null>(null);

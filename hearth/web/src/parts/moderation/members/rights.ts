@@ -1,8 +1,8 @@
 // The actions that the person may take as a moderator. The server checks each of them again.
 import { P, type Permission } from "../../../core/guilds/permissions.ts";
 import type { Id, Role } from "../../../core/api/types.ts";
-import { channels, mayIn } from "../../../store/guilds/channels.ts";
-import { guilds, memberOf, rolesOf } from "../../../store/guilds/guilds.ts";
+import { channelsOf, mayIn } from "../../../store/guilds/channels.ts";
+import { guilds, memberOf, roles, rolesOf } from "../../../store/guilds/guilds.ts";
 import { myId } from "../../../store/users/session.ts";
 
 /** Each of these permissions opens the members page and the panel for a person. */
@@ -12,7 +12,7 @@ export const isModerator = (guildId: Id | undefined): boolean => MODERATORS.some
 
 /** Return the number of roles below a role. New roles share a position, and then the older one is higher. */
 function roleRank(guildId: Id, roleId: Id): number {
-  return rolesOf(guildId).reverse().findIndex((role) => role.id === roleId);
+  return rolesOf(guildId).reverse().indexOf(roles[guildId]?.[roleId] as Role);
 }
 
 /** Return the rank of a member's highest role. The owner stands above all roles. */
@@ -39,7 +39,7 @@ const POWERS: Permission[] = [
 /** Return the roles that the person can offer to newcomers: those without powers, also in single channels. */
 export function offerableRoles(guildId: Id): Role[] {
   const hasPower = (bits: string | bigint) => POWERS.some((name) => BigInt(bits) & P[name]);
-  const overwrites = Object.values(channels).flatMap((one) => (one?.guild_id === guildId && one.permission_overwrites) || []);
+  const overwrites = channelsOf(guildId).flatMap((one) => one.permission_overwrites ?? []);
   const empowered = new Set(overwrites.filter((one) => hasPower(one.allow)).map((one) => one.id));
   return givableRoles(guildId).filter((role) => !hasPower(role.permissions) && !empowered.has(role.id));
 }

@@ -3,7 +3,7 @@ import { createEffect, createMemo, createRoot, on, onCleanup } from "solid-js";
 import { viewAs } from "../../../actions/moderation/desk.ts";
 import type { Viewer } from "../../../core/moderation/desk.ts";
 import type { Id } from "../../../core/api/types.ts";
-import { channels, channelTree, may } from "../../../store/guilds/channels.ts";
+import { channels, channelsOf, channelTree, may } from "../../../store/guilds/channels.ts";
 import { memberOf, roles } from "../../../store/guilds/guilds.ts";
 import { place } from "../../../store/shell/place.ts";
 import { setViewing, viewing } from "../../../store/moderation/viewAs.ts";
@@ -39,7 +39,7 @@ async function refresh(): Promise<void> {
 function rules(): string | null {
   const now = viewing();
   if (!now) return null;
-  const places = Object.values(channels).filter((one) => one.guild_id === now.guildId);
+  const places = channelsOf(now.guildId);
   const member = "user_id" in now.viewer && memberOf(now.guildId, now.viewer.user_id);
   return JSON.stringify([roles[now.guildId], member, places.map((one) => [one.id, one.permission_overwrites])]);
 }
