@@ -16,6 +16,7 @@ from perf.support.wide.report import RANKINGS, Rows, format_rankings, format_row
 from perf.support.wide.rest import list_console_cases, list_rest_cases
 from perf.support.wide.rows import Part, Run
 from perf.support.wide.runner import measure_cases
+from perf.support.wide.web.walk import measure_screens
 
 PARTS: dict[str, Part] = {
     "rest": partial(measure_cases, list_rest_cases),
@@ -23,6 +24,7 @@ PARTS: dict[str, Part] = {
     "gateway": partial(measure_cases, list_gateway_cases),
     "cli": partial(measure_cases, list_cli_cases),
     "archive": partial(measure_cases, list_archive_cases),
+    "client": measure_screens,
 }
 """The interfaces, by the names that select them."""
 

@@ -15,19 +15,9 @@ from playwright.async_api import Browser, Locator, Page, Request, Route
 from playwright.async_api import TimeoutError as PlaywrightTimeoutError
 
 from tests.support.e2e.browser import WebUser
+from tests.support.e2e.client_sources import SETTINGS_PATHS
 from tests.support.harness import Client, Server
-from tests.support.paths import ROOT
 
-SOURCE = ROOT / "hearth/web/src"
-SHARED_PAGES = (SOURCE / "parts/shell/settingsPages.ts").read_text()
-USER_PAGES = re.findall(r'userPage\("(\w+)"', SHARED_PAGES)
-GUILD_PAGES = re.findall(r'^  (\w+): \["\w+", ', SHARED_PAGES, re.MULTILINE)
-CONSOLE_PAGES = re.findall(r'\bname: "(\w+)"', (SOURCE / "views/console/pages.ts").read_text())
-PATHS = [
-    *(f"/settings/{page}" for page in USER_PAGES),
-    *(f"/settings/guild/{{guild}}/{page}" for page in GUILD_PAGES),
-    *(f"/console/{page}" for page in CONSOLE_PAGES),
-]
 SHARDS = 6
 RETRY_MS = 10_000
 """A failed load is repeated within this time."""
@@ -208,13 +198,12 @@ async def _open(server: Server, browser: Browser) -> Saboteur:
 async def test_a_failed_request_overwrites_no_setting(
     server: Server, browser: Browser, clients: Callable[[str], Client], shard: int
 ) -> None:
-    assert min(len(USER_PAGES), len(GUILD_PAGES), len(CONSOLE_PAGES)) > 10
     guild = await _fill(clients("ann"), clients("bob"))
     saboteur = await _open(server, browser)
     goto = saboteur.page.goto
     # This page loads nothing of its own. What every page loads belongs to the user's settings.
     shell = await saboteur.visit(partial(goto, f"{server.url}/settings/keys"), failing=set())
-    for path in PATHS[shard::SHARDS]:
+    for path in SETTINGS_PATHS[shard::SHARDS]:
         skip = set() if path == "/settings/notifications" else shell.loads | {LATE_LOAD}
         await saboteur.check(path, partial(goto, server.url + path.format(guild=guild)), skip)
     assert "\n".join(saboteur.faults) == ""
