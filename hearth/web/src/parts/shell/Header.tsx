@@ -39,9 +39,12 @@ const followUp = followWith((to) => {
 
 function CommandButton(props: { command: HeaderCommand }): JSX.Element {
   const count = createMemo(() => props.command.count?.() ?? 0);
-  const label = () => (count() ? tabs.news({ name: props.command.text, count: count() }) : props.command.text);
+  // Each channel has new commands, but they mostly look the same.
+  const label = createMemo(() => (count() ? tabs.news({ name: props.command.text, count: count() }) : props.command.text));
+  const icon = createMemo(() => props.command.icon);
+  const pressed = createMemo(() => props.command.pressed);
   return (
-    <IconButton icon={props.command.icon} label={label()} class={styles.command} pressed={props.command.pressed} onClick={(event) => props.command.run(event.currentTarget)}>
+    <IconButton icon={icon()} label={label()} class={styles.command} pressed={pressed()} onClick={(event) => props.command.run(event.currentTarget)}>
       <Badge count={count()} class={styles.count} />
     </IconButton>
   );

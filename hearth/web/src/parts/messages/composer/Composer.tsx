@@ -117,8 +117,8 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
     return isPrivate(props.channel) ? `@${props.name}` : signedName(props.channel);
   };
   watchReadOnlyDm(props.channel);
-  const can = () => hasMessageAccess(channels[id]) && may(channels[id], "SEND_MESSAGES");
-  const canAttach = () => can() && may(channels[id], "ATTACH_FILES");
+  const can = createMemo(() => hasMessageAccess(channels[id]) && may(channels[id], "SEND_MESSAGES"));
+  const canAttach = createMemo(() => can() && may(channels[id], "ATTACH_FILES"));
   const canSpeak = () => canAttach() && may(channels[id], "SEND_VOICE_MESSAGES") && !ready();
   const ready = () => text().trim() !== "" || uploadsIn(id).length > 0;
   const parsed = createMemo(() => parseMessage(text(), emoticons()));
@@ -128,8 +128,8 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
   const isStacked = () => isCramped() && text() !== "";
   const isActive = () => isPanelActive() === inPanel;
 
-  const canSendGifs = () => canAttach() || may(channels[id], "EMBED_LINKS");
-  const hasStickers = () => hasStickerPacks() || stickerGuilds(props.channel).length > 0;
+  const canSendGifs = createMemo(() => canAttach() || may(channels[id], "EMBED_LINKS"));
+  const hasStickers = createMemo(() => hasStickerPacks() || stickerGuilds(props.channel).length > 0);
   const pickerTabs = () => (["emoji", canSendGifs() && "gifs", hasStickers() && "stickers"] as const).filter((tab) => tab !== false);
   const pick = (tab: PickerTab, anchor: Element) => {
     setPickerTab(tab);
