@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 from typing import Any, NamedTuple
 
 from perf.support.harness import BenchmarkError
-from tests.demo.content import ANNOUNCEMENT, FORUM, SMALL_TALK
+from tests.demo.content import ANNOUNCEMENT, FORUM, SMALL_TALK, VOICE
 from tests.support.harness import Client, Server
 from tests.support.samples.images import data_uri, still
 
@@ -114,13 +114,14 @@ class Filler:
             await self.create(f"{self.guild}/emojis", {"name": name, "image": data_uri(still())})
         for _ in self.names("invites"):
             await self.call("POST", f"{self.channel}/invites", {"unique": True})
+        voice = {"name": "Voice", "type": VOICE}
+        self.ids["voice"] = await self.create(f"{self.guild}/channels", voice)
         event = {
             "scheduled_start_time": self.tomorrow,
-            "channel_id": await self.create(f"{self.guild}/channels", {"name": "Voice", "type": 2}),
+            "channel_id": self.ids["voice"],
             "entity_type": 2,
             "privacy_level": 2,
         }
-        self.ids["voice"] = event["channel_id"]
         for name in self.names("events"):
             await self.create(f"{self.guild}/scheduled-events", {"name": name, **event})
         folder = {"id": 1, "name": "Others", "color": None, "guild_ids": self.guild_ids[-2:]}
