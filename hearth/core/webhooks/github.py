@@ -8,15 +8,10 @@ from collections.abc import Callable
 
 from msgspec import Struct, field
 
-from hearth.core.messages.embeds import Embed, EmbedAuthor
+from hearth.core.messages.embeds import MAX_TITLE_LENGTH, Embed, EmbedAuthor
+from hearth.core.webhooks.github_markup import convert_body, convert_title
 from hearth.core.webhooks.models import WebhookExecute
 from hearth.core.webhooks.truncation import shorten, truncate_embeds, valid_url
-
-MAX_BODY_LENGTH = 500
-"""Maximum displayed length of a description or comment."""
-
-MAX_INPUT_LENGTH = 65_536
-"""Maximum input length of a description or comment. GitHub has the same limit."""
 
 MAX_SUBJECT_LENGTH = 72
 """Maximum displayed length of a commit subject."""
@@ -133,17 +128,10 @@ def from_github(event: str, payload: GithubDelivery) -> WebhookExecute | None:
     repository, sender = payload.repository or GithubRepository(), payload.sender or GithubUser()
     if repository.full_name:
         embed.title = f"[{repository.full_name}] {embed.title}"
+    embed.title = convert_title(shorten(embed.title, MAX_TITLE_LENGTH))
     embed.url = embed.url or repository.html_url
     embed.author = EmbedAuthor(name=sender.login, url=sender.html_url, icon_url=sender.avatar_url)
     return WebhookExecute(embeds=truncate_embeds([embed]))
-
-
-def _excerpt(text: str | None) -> str:
-    """Return the start of a text, without the HTML comments left by templates."""
-    return shorten(
-        re.sub(r"(?s)<!--.*?(?:-->|$)", "", (text or "")[:MAX_INPUT_LENGTH]).replace("\r\n", "\n"),
-        MAX_BODY_LENGTH,
-    )
 
 
 def _escape_markdown(text: str) -> str:
@@ -205,16 +193,18 @@ def _topic_embed(payload: GithubDelivery, kind: str, topic: GithubTopic | None) 
     action, color = _ACTIONS[payload.action]
     if payload.action == "closed" and topic.merged:
         action, color = "merged", VIOLET
+    is_new = payload.action in ("opened", "created")
     return Embed(
         title=f"{kind} #{topic.number} {action}: {topic.title or ''}",
         url=topic.html_url,
-        description=_excerpt(topic.body) if payload.action in ("opened", "created") else None,
+        description=convert_body(topic.body, topic.html_url) if is_new else None,
         color=color,
     )
 
 
 def _text_embed(title: str, comment: GithubComment, color: int = GRAY) -> Embed:
-    return Embed(title=title, url=comment.html_url, description=_excerpt(comment.body), color=color)
+    text = convert_body(comment.body, comment.html_url)
+    return Embed(title=title, url=comment.html_url, description=text, color=color)
 
 
 def _comment_embed(payload: GithubDelivery, kind: str, topic: GithubTopic | None) -> Embed | None:
@@ -269,7 +259,8 @@ def _release_embed(payload: GithubDelivery) -> Embed | None:
     if payload.action != "published" or release is None:
         return None
     title = f"Release published: {release.name or release.tag_name}"
-    return Embed(title=title, url=release.html_url, description=_excerpt(release.body), color=GREEN)
+    notes = convert_body(release.body, release.html_url)
+    return Embed(title=title, url=release.html_url, description=notes, color=GREEN)
 
 
 _CONCLUSIONS = {

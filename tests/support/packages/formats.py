@@ -23,7 +23,7 @@ for folder in map(pathlib.Path, sys.path[1:]):
             importlib.import_module(parts[0].replace("psycopg_binary", "psycopg"))
             importlib.import_module(".".join(parts))
 import aiosmtplib, asyncssh, joserfc.jwt, pywebpush, redis.asyncio, segno, tinytag, webauthn
-import sqlite_utils, w3lib.encoding, hearth.store.feeds, hearth.net.outbound.upnp
+import markdown_it, sqlite_utils, w3lib.encoding, hearth.store.feeds, hearth.net.outbound.upnp
 sqlite_utils.Database(memory=True).table_names()
 zoneinfo.ZoneInfo("Europe/Berlin")
 print(len(ssl.create_default_context().get_ca_certs()))
