@@ -10,20 +10,30 @@ import re
 import sys
 from collections.abc import Iterator
 from contextlib import suppress
-from html import unescape
+from itertools import chain, pairwise
 from typing import Any, cast
 from xml.parsers import expat
 
 import feedparser  # pyright: ignore[reportMissingTypeStubs]
 from msgspec import Struct
+from msgspec.structs import replace
 
-from hearth.core.imports.sanitize import Json, as_dict, as_dicts, as_text, as_timestamp_ms
+from hearth.core.imports.sanitize import Json, as_dict, as_dicts, as_text
 from hearth.core.messages.previews.decoding import decode_page
 from hearth.core.text.unicode import ellipsize, single_line
+from hearth.core.webhooks.feeds.content import (
+    Body,
+    Picture,
+    is_decoration,
+    read_summary,
+    read_title,
+)
+from hearth.core.webhooks.feeds.decoding import decode_feed, parse_date
+from hearth.core.webhooks.feeds.identity import make_fingerprint, make_signature
 from hearth.core.webhooks.feeds.models import MAX_FEED_BYTES, FeedDocument, FeedEntry, FeedError
 from hearth.core.webhooks.feeds.privacy import SecretFilter
-from hearth.core.webhooks.feeds.selection import make_fingerprint
-from hearth.core.webhooks.feeds.urls import resolve_link
+from hearth.core.webhooks.feeds.pruning import prune_feed
+from hearth.core.webhooks.feeds.urls import host_of, resolve_link
 from hearth.store.feed_discovery import find_feeds
 
 MAX_FEED_ENTRIES = 500
@@ -34,25 +44,25 @@ MAX_DATE_MS = 4_102_444_800_000
 """The year 2100. Later dates and those before 1970 are placeholders."""
 
 _ROOT = re.compile(r"<(?:(?P<feed>(?:\w+:)?(?:rss|feed|rdf))|html|head|body)[\s>]", re.IGNORECASE)
-_HIDDEN = re.compile(r"<!--.*?(?:-->|\Z)|<(script|style)\b.*?(?:</\1>|\Z)", re.I | re.DOTALL)
-_INLINE_TAG = re.compile(r"</?(?:a|b|i|u|s|em|strong|span|code|sub|sup)\b[^<>]*>", re.IGNORECASE)
-_TAG = re.compile(r"<[A-Za-z/!?][^<>]*>")
-_IMAGE_TAG = re.compile(r"<img\s[^<>]*>", re.IGNORECASE)
-_IMAGE_SOURCE = re.compile(r"""\ssrc=["']([^"']+)""", re.IGNORECASE)
-_DECORATION = re.compile(r"""\s(?:width|height)=["']?[01]\b|emoji|smiley""", re.IGNORECASE)
+_ROOT_END = re.compile(r"</(?:\w+:)?(?:rss|feed|rdf)>", re.IGNORECASE)
+_ENTRY_START = re.compile(r"<(?:\w+:)?(?:item|entry)\b", re.IGNORECASE)
+_IMAGE_FILE = re.compile(r"\.(?:avif|gif|jpe?g|png|webp)(?:$|\?)", re.IGNORECASE)
 _HIGH_REFERENCES = re.compile(r"(?:&(?:amp;)?#(?:[1-9]\d{4,9}|x[1-9a-f][\da-f]{3,7});)+", re.I)
 
 
 class _Item(Struct, kw_only=True):
-    """An entry as its feed has it. `file` is a podcast's episode."""
+    """An entry as its feed has it. `file` is a podcast's episode. Lists have the best first."""
 
     id: str
     link: str
     title: str
-    summary: str
-    image: str
+    bodies: list[Body]
+    pictures: list[Picture]
     date_ms: int | None
     file: str = ""
+    cover: str = ""
+    """An episode's art, for when its text has no picture."""
+    is_sensitive: bool = False
 
 
 class _Channel(Struct, kw_only=True):
@@ -63,12 +73,13 @@ class _Channel(Struct, kw_only=True):
     icon: str
     items: list[_Item]
     is_malformed: bool = False
+    is_sensitive: bool = False
     author_url: str = ""
 
 
 def parse_feed(data: bytes, content_type: str, url: str, private_url: str) -> FeedDocument:
     """Parse a response, which was cut if it has `MAX_FEED_BYTES`."""
-    text = decode_page(data, content_type).strip()
+    text = decode_feed(data, content_type).strip()
     is_cut = len(data) >= MAX_FEED_BYTES
     root = _ROOT.search(text)
     try:
@@ -78,28 +89,28 @@ def parse_feed(data: bytes, content_type: str, url: str, private_url: str) -> Fe
             # The DOCTYPE stays behind, so that no entity is ever expanded.
             channel = _parse_xml(text[root.start() :], is_cut=is_cut)
         else:
-            return find_feeds(text, url)
+            return find_feeds(decode_page(data, content_type), url)
     except FeedError as error:
         return FeedDocument(problem=error.problem)
     except RecursionError:
         return FeedDocument(problem="too_complex")
     site_url = resolve_link(url, channel.link)
     secrets = SecretFilter([private_url, url] if private_url else [], site_url)
-    built = (_build_entry(item, url, secrets) for item in channel.items)
-    visible = (entry for entry in built if entry.title or entry.summary or entry.url)
-    entries = list({entry.fingerprint: entry for entry in visible}.values())
+    entries = _EntryBuilder(channel, url, secrets).build_all()
     dates = [entry.published_ms for entry in entries if entry.published_ms]
-    is_oldest_first = bool(dates) and dates[0] < dates[-1]
+    # The majority decides, because a pinned entry at either end would mislead.
+    is_oldest_first = sum((a < b) - (a > b) for a, b in pairwise(dates)) > 0
     if is_cut and (is_oldest_first or not entries):
         return FeedDocument(problem="too_large")
     if channel.is_malformed and not entries:  # The library reads what it can of broken XML.
         return FeedDocument(problem="malformed")
     if channel.items and not entries:
         return FeedDocument(problem="no_entries")
+    if is_oldest_first:
+        entries.reverse()
+    entries = [replace(entry, position=index) for index, entry in enumerate(entries)]
     if len(dates) == len(entries):
         entries.sort(key=lambda entry: entry.published_ms or 0, reverse=True)
-    elif is_oldest_first:
-        entries.reverse()
     return FeedDocument(
         title=_clean(channel.title, MAX_TITLE_LENGTH, secrets),
         icon_url=resolve_link(url, channel.icon),
@@ -110,6 +121,7 @@ def parse_feed(data: bytes, content_type: str, url: str, private_url: str) -> Fe
 
 
 def _parse_xml(text: str, *, is_cut: bool) -> _Channel:
+    text = prune_feed(text, MAX_FEED_ENTRIES)
     data = _HIGH_REFERENCES.sub(_decode_references, text).encode(errors="replace")
     _check_xml_depth(data)
     # Given a string or bytes, the library would open it as a URL or a path.
@@ -119,16 +131,20 @@ def _parse_xml(text: str, *, is_cut: bool) -> _Channel:
         resolve_relative_uris=False,
         sanitize_html=False,  # Only the text is used.
     )
-    if not parsed.get("version"):
-        raise FeedError("no_feed")
+    # A whole feed that has no entries yet is usable despite a stray character.
+    is_malformed = parsed.bozo and (_ENTRY_START.search(text) or not _ROOT_END.search(text))
+    if not parsed.get("version") and not parsed.entries:
+        raise FeedError("malformed" if parsed.bozo else "no_feed")
+    is_atom = as_text(parsed.get("version")).startswith("atom")
     items = parsed.entries[:-1] if is_cut else parsed.entries
     icon = parsed.feed.get("icon") or as_dict(parsed.feed.get("image")).get("href")
     return _Channel(
-        title=_read_text(parsed.feed.get("title_detail")),
+        title=_read_title(parsed.feed, is_atom=is_atom),
         link=_read_link(parsed.feed),
         icon=as_text(icon),
-        items=[*map(_read_xml_item, items)],
-        is_malformed=bool(parsed.bozo),
+        items=[_read_xml_item(item, is_atom=is_atom) for item in items],
+        is_malformed=bool(is_malformed),
+        is_sensitive="media_rating" in parsed.feed,
         author_url=as_text(as_dict(parsed.feed.get("author_detail")).get("href")),
     )
 
@@ -157,46 +173,81 @@ def _check_xml_depth(data: bytes) -> None:
         parser.Parse(data, True)
 
 
-def _read_xml_item(item: Json) -> _Item:
-    bodies = as_dicts([item.get("summary_detail"), *item.get("content", ())])
-    link = _read_link(item)
-    files = [as_text(file.get("href")) for file in as_dicts(item.get("enclosures"))]
-    date = item.get("published_parsed") or dict(item).get("updated_parsed")
-    texts = [_read_text(body) for body in bodies]
+def _read_xml_item(item: Json, *, is_atom: bool) -> _Item:
+    details = as_dicts([item.get("summary_detail"), *item.get("content", ())])
+    bodies = [_read_body(detail) for detail in details + as_dicts([item.get("subtitle_detail")])]
+    bodies.append(Body(as_text(item.get("fallback_description")), is_html=False))
+    media = as_dicts([*item.get("media_content", ()), *_find_links(item, "enclosure")])
+    images = [each for each in media if _is_image(each)]
+    images += as_dicts([*item.get("media_thumbnail", ()), {"url": item.get("fallback_image")}])
+    base = as_text(as_dict(item.get("title_detail")).get("base"))
+    # An enclosure is the episode itself, while other media can be its player or trailer.
+    media.sort(key=lambda each: each.get("rel") != "enclosure")
+    files = [_read_url(each) for each in media if not _is_image(each)]
+    link = as_text(item.get("feedburner_origlink")) or _read_link(item)
     return _Item(
         id=as_text(item.get("id")),
         link="" if link in files else link,
         file=files[0] if files else "",
-        title=_read_text(item.get("title_detail")),
-        summary=next((text for text in texts if text), "") or _strip_html(item.get("summary")),
-        image=next(filter(None, _find_images(item, bodies)), ""),
-        date_ms=calendar.timegm(date) * 1000 if date and date[0] >= 1970 else None,
+        title=_read_title(item, is_atom=is_atom) or read_title(as_text(item.get("fallback_title"))),
+        bodies=bodies,
+        pictures=[_read_picture(image, base) for image in images],
+        cover=_read_url(as_dict(item.get("image"))),
+        date_ms=_read_date(item),
+        is_sensitive="media_rating" in item,
     )
 
 
+def _read_title(element: Json, *, is_atom: bool) -> str:
+    detail = as_dict(element.get("title_detail"))
+    is_plain = is_atom and detail.get("type") == "text/plain"
+    return read_title(as_text(detail.get("value")), is_plain=is_plain)
+
+
+def _read_body(detail: Json) -> Body:
+    is_html = "html" in as_text(detail.get("type"))
+    return Body(as_text(detail.get("value")), is_html=is_html, base=as_text(detail.get("base")))
+
+
+def _find_links(element: Json, rel: str) -> list[Json]:
+    return [link for link in as_dicts(element.get("links")) if link.get("rel") == rel]
+
+
 def _read_link(element: Json) -> str:
-    link = as_text(element.get("link"))
+    """Return the first link to a web page. The library prefers the last, often a translation."""
+    links = [link for link in _find_links(element, "alternate") if _read_url(link)]
+    links.sort(key=lambda link: "html" not in as_text(link.get("type")))
+    if links:
+        return _read_url(links[0])
     # The library takes any ID for a missing link.
-    return "" if link == element.get("id") and "://" not in link else link
+    id = as_text(element.get("id"))
+    return id if "://" in id and (element.get("guidislink") or "links" in element) else ""
 
 
-def _find_images(item: Json, bodies: list[Json]) -> Iterator[str]:
-    """Yield the URLs of an entry's images, best first."""
-    for media in as_dicts([*item.get("media_content", ()), *item.get("enclosures", ())]):
-        if media.get("medium") == "image" or as_text(media.get("type")).startswith("image/"):
-            yield as_text(media.get("url") or media.get("href"))
-    for thumbnail in as_dicts(item.get("media_thumbnail")):
-        yield as_text(thumbnail.get("url"))
-    for body in bodies:
-        yield _find_inline_image(as_text(body.get("value")))
+def _read_url(element: Json) -> str:
+    return as_text(element.get("url") or element.get("href"))
 
 
-def _find_inline_image(html: str) -> str:
-    for tag in _IMAGE_TAG.findall(html):
-        source = _IMAGE_SOURCE.search(tag)
-        if source and not _DECORATION.search(tag):
-            return unescape(source[1])
-    return ""
+def _is_image(media: Json) -> bool:
+    kind = as_text(media.get("medium") or media.get("type"))
+    return kind.startswith("image") or bool(_IMAGE_FILE.search(_read_url(media)))
+
+
+def _read_picture(media: Json, base: str) -> Picture:
+    width, height = as_text(media.get("width")), as_text(media.get("height"))
+    return Picture(_read_url(media), width, height, base=base)
+
+
+def _read_date(item: Json) -> int | None:
+    fields = dict(item)  # The library's own dictionary warns of a missing `updated`.
+    for name in ("published", "updated", "created"):
+        # The library knows more formats, but takes most zone names for UTC.
+        if date_ms := parse_date(as_text(fields.get(name))):
+            return date_ms - date_ms % 1000
+        date = fields.get(f"{name}_parsed")
+        if date and date[0] >= 1970:
+            return calendar.timegm(date) * 1000
+    return None
 
 
 def _parse_json(text: str, *, is_cut: bool) -> _Channel:
@@ -210,11 +261,13 @@ def _parse_json(text: str, *, is_cut: bool) -> _Channel:
     if "jsonfeed.org" not in as_text(feed.get("version")):
         raise FeedError("no_feed")
     _check_json_depth(feed, 1)
+    items = as_dicts(feed.get("items"))
+    del items[MAX_FEED_ENTRIES:-MAX_FEED_ENTRIES]
     return _Channel(
-        title=as_text(feed.get("title")),
+        title=read_title(as_text(feed.get("title"))),
         link=as_text(feed.get("home_page_url")),
         icon=as_text(feed.get("icon")),
-        items=[*map(_read_json_item, as_dicts(feed.get("items")))],
+        items=[*map(_read_json_item, items)],
     )
 
 
@@ -231,44 +284,80 @@ def _read_json_item(item: Json) -> _Item:
     def text(*names: str) -> str:
         return next(filter(None, (as_text(item.get(name)) for name in names)), "")
 
+    attachments = as_dicts(item.get("attachments"))
+    media = [{"url": each.get("url"), "type": each.get("mime_type")} for each in attachments]
+    images = [text("image"), text("banner_image"), *map(_read_url, filter(_is_image, media))]
     return _Item(
         id=str(item.get("id") or ""),
         link=text("url", "external_url"),
-        title=text("title"),
-        summary=text("summary", "content_text") or _strip_html(text("content_html")),
-        image=text("image", "banner_image") or _find_inline_image(text("content_html")),
-        date_ms=as_timestamp_ms(text("date_published", "date_modified")),
+        file=next((_read_url(each) for each in media if not _is_image(each)), ""),
+        title=read_title(text("title")),
+        bodies=[
+            Body(text("summary"), is_html=False),
+            Body(text("content_html"), is_html=True),
+            Body(text("content_text"), is_html=False),
+        ],
+        pictures=[*map(Picture, images)],
+        date_ms=parse_date(text("date_published", "date_modified")),
     )
 
 
-def _build_entry(item: _Item, url: str, secrets: SecretFilter) -> FeedEntry:
-    link = resolve_link(url, item.link or item.file)
-    title = _clean(item.title, MAX_TITLE_LENGTH, secrets)
-    summary = _clean(item.summary, MAX_SUMMARY_LENGTH, secrets)
-    date_ms = item.date_ms if 0 < (item.date_ms or 0) < MAX_DATE_MS else None
-    is_paid_file = secrets.is_private and not item.link  # It can have a token of its own.
-    safe_link = "" if is_paid_file else secrets.filter_link(link)
-    return FeedEntry(
-        fingerprint=make_fingerprint(item.id, link, title, summary, date_ms),
-        title=title,
-        summary="" if summary == title else summary,
-        url=safe_link or (link and secrets.home_url),
-        image_url=secrets.filter_url(resolve_link(link or url, item.image)),
-        published_ms=date_ms,
-    )
+class _EntryBuilder:
+    """Turns a feed's items into entries, with absolute URLs and without secrets."""
 
+    def __init__(self, channel: _Channel, url: str, secrets: SecretFilter) -> None:
+        self._channel, self._url, self._secrets = channel, url, secrets
+        self._site_url = resolve_link(url, channel.link)
+        self._icon_url = resolve_link(url, channel.icon)
 
-def _read_text(detail: object) -> str:
-    """Return the text of one of the library's values, which come with their media type."""
-    fields = as_dict(detail)
-    if "html" in as_text(fields.get("type")):
-        return _strip_html(fields.get("value"))
-    return as_text(fields.get("value"))
+    def build_all(self) -> list[FeedEntry]:
+        """Return the entries that show anything, in feed order."""
+        built = map(self._build, self._channel.items)
+        return [entry for entry in built if entry.title or entry.summary or entry.url]
 
+    def _build(self, item: _Item) -> FeedEntry:
+        secrets = self._secrets
+        link = self._resolve(item.link or item.file)
+        text, has_warning = read_summary(item.bodies, has_title=bool(item.title))
+        title = _clean(item.title, MAX_TITLE_LENGTH, secrets)
+        summary = _clean(text, MAX_SUMMARY_LENGTH, secrets)
+        date_ms = item.date_ms if 0 < (item.date_ms or 0) < MAX_DATE_MS else None
+        is_hidden = has_warning or item.is_sensitive or self._channel.is_sensitive
+        image_url = "" if is_hidden else next(self._find_pictures(item), "")
+        return FeedEntry(
+            fingerprint=make_fingerprint(item.id, link, title, summary, date_ms),
+            signature=make_signature(item.id, link, item.title, text, date_ms),
+            title=title,
+            summary="" if summary == title else summary,
+            url=self._choose_link(item),
+            image_url=secrets.filter_url(image_url),
+            published_ms=date_ms,
+        )
 
-def _strip_html(html: object) -> str:
-    visible = _HIDDEN.sub(" ", as_text(html))
-    return unescape(_TAG.sub(" ", _INLINE_TAG.sub("", visible))).strip()
+    def _choose_link(self, item: _Item) -> str:
+        secrets = self._secrets
+        page_url, file_url = self._resolve(item.link), self._resolve(item.file)
+        # Podcast hosts fill in the show's page for an episode that has none.
+        has_own_page = page_url.rstrip("/") not in ("", self._site_url.rstrip("/"))
+        # A paid episode can have a token of its own.
+        link = page_url if has_own_page or secrets.is_private else file_url or page_url
+        return secrets.filter_link(link) or ((page_url or file_url) and secrets.home_url)
+
+    def _find_pictures(self, item: _Item) -> Iterator[str]:
+        inline = (picture for body in item.bodies for picture in body.find_pictures())
+        page_url = self._resolve(item.link) or self._url
+        for picture in chain(item.pictures, inline, [Picture(item.cover)]):
+            url = resolve_link(self._resolve(picture.base) or page_url, picture.url)
+            if url and url != self._icon_url and not is_decoration(picture, url):
+                yield url
+
+    def _resolve(self, link: str) -> str:
+        link = link.strip()
+        if link.startswith("www."):
+            link = f"https://{link}"
+        # A service that hosts a site's feed doesn't have its pages.
+        is_hosted = self._site_url and host_of(self._site_url) != host_of(self._url)
+        return resolve_link(self._site_url if is_hosted and link[:1] == "/" else self._url, link)
 
 
 def _clean(text: str, max_length: int, secrets: SecretFilter) -> str:

@@ -54,6 +54,7 @@ from hearth.core.users.presence import PresenceObject
 from hearth.core.users.relationships import RelationshipType
 from hearth.core.users.settings import ReadStateObject
 from hearth.core.webhooks.feeds.models import FeedDocument
+from hearth.core.webhooks.feeds.selection import FeedHistory
 from hearth.net.admin_server import AdminRequest
 from hearth.net.cluster.bus.records import Entry as BusEntry
 from hearth.net.cluster.bus.recovery import Checkpoint as BusCheckpoint
@@ -219,6 +220,7 @@ FORMATS: dict[str, object] = {
     "fcm_account": ServiceAccount,
     "fcm_error": _ErrorResponse,
     "fcm_token": _Token,
+    "feed_history": FeedHistory,
     "gateway_capability": Capability,
     "gateway_identify": GatewayIdentify,
     "gateway_identify_fields": _IdentifyFields,

@@ -152,7 +152,7 @@ OTHER_NUMBERS = {
         *.MAX_MENTIONED_USERS *.MAX_MESSAGE_REACTIONS *.MAX_CONNECTIONS *.MAX_HOURLY_*
         *.FREE_GUESSES *DEVICES *.MAX_FEEDS_PER_GUILD *.MAX_PHRASES core.moderation.automod.*.MAX_*
         net.gateway.member_lists.*.MAX_LISTS net.gateway.member_lists.subscriptions.*
-        actions.moderation.undo.*.MAX_ACTIONS *.LAUNCH_JOIN_LIMIT
+        actions.moderation.undo.*.MAX_ACTIONS *.LAUNCH_JOIN_LIMIT *.feeds.content.MIN_IMAGE_PIXELS
     """,
     "It cuts off a list or a count, and the code does nothing else with the rest.": """
         *.PREVIOUS_MIGRATION_COUNT *.MIN_ROLLBACK_FORMAT
@@ -164,7 +164,7 @@ OTHER_NUMBERS = {
         actions.moderation.member_records.MAX_ACTIONS actions.moderation.undo.manual.MAX_ENTRIES
         *.MAX_TRACKED_MESSAGES
         *.MAX_EMPTY_ROWS *.MIN_SUSPICIOUS_ROWS *.MEMBERS_PER_SEARCH *.MAX_FEED_ENTRIES
-        *.MAX_REMEMBERED_ENTRIES
+        *.MAX_REMEMBERED_ENTRIES *.MAX_UNPROVEN_BURST *.github_markup.MAX_TABLE_CELLS
     """,
     "It bounds a backlog. Beyond it, work is dropped or a session starts over.": """
         *.MAX_KEYS *.MAX_PENDING_* *.MAX_QUEUED *.MAX_UNWRITTEN *.MAX_REVOKED *.MAX_RELAYED_PINGS

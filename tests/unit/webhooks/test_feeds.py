@@ -1,7 +1,6 @@
-"""Parsing feeds, telling new entries from known ones, and the rules for URLs."""
+"""Parsing feeds, and the rules for URLs."""
 
 import json
-from collections.abc import Sequence
 from pathlib import Path
 
 import pytest
@@ -9,13 +8,12 @@ import pytest
 from hearth.core.text.markdown import parse
 from hearth.core.webhooks.feeds.messages import entry_message
 from hearth.core.webhooks.feeds.models import MAX_FEED_BYTES, FeedDocument, FeedEntry
-from hearth.core.webhooks.feeds.selection import make_fingerprint, select_entries
 from hearth.core.webhooks.feeds.urls import normalize_url
 from hearth.store.feeds import MAX_DEPTH, parse_feed
 from tests.support.feed_site import item, rss
 
 URL = "https://kiln.example/blog/feed"
-NOW_MS, HOUR_MS, DAY_MS = 1_800_000_000_000, 3_600_000, 86_400_000
+NOW_MS = 1_800_000_000_000
 CHANNEL = "UC" + "a" * 22
 VIDEOS = "https://www.youtube.com/feeds/videos.xml"
 JSON_FEED = {"version": "https://jsonfeed.org/version/1.1", "title": "Kiln news"}
@@ -55,6 +53,7 @@ def test_each_format_gives_the_same_plain_entry(text: str) -> None:
     assert document.title == "Kiln news"
     assert entry == FeedEntry(
         fingerprint=entry.fingerprint,
+        signature=entry.signature,
         title="Glaze & fire",
         summary="It cracked. Twice.",
         url="https://kiln.example/blog/glaze",
@@ -156,93 +155,13 @@ def test_an_entry_adds_no_markup() -> None:
         assert "".join(token.text for token in tokens).replace("\u200b", "") == text
 
 
-def entry(name: str, hours: float | None = 1, **changes: str) -> FeedEntry:
-    """Return an entry that is `hours` old."""
-    fields = {"id": name, "url": f"https://a.example/{name}", "title": name, "summary": ""}
-    date_ms = None if hours is None else NOW_MS - int(hours * HOUR_MS)
-    fingerprint = make_fingerprint(**fields | changes, date_ms=date_ms)
-    return FeedEntry(fingerprint=fingerprint, title=name, published_ms=date_ms)
-
-
-def posted(*checks: Sequence[FeedEntry], down_days: int = 0) -> list[str]:
-    """Return the names that successive checks post. Each gets its entries newest first."""
-    seen, succeeded_at_ms, names = b"", None, []
-    for entries in checks:
-        selection = select_entries(entries, seen, succeeded_at_ms, NOW_MS)
-        seen, succeeded_at_ms = selection.seen, NOW_MS - down_days * DAY_MS
-        names += [each.title for each in selection.posts]
-    return names
-
-
-@pytest.mark.parametrize("hours", [2, None], ids=["dated", "undated"])
-@pytest.mark.parametrize(
-    "change",
-    [
-        {"id": "other-{}"},
-        {"title": "Edited {}"},
-        {"url": "https://a.example/moved/{}"},
-        {"id": "", "url": "http://www.a.example/{}/?utm_source=x&fbclid=y"},
-        {"id": "https://b.example/{}", "url": "https://b.example/{}"},
-        {"id": "other-{}", "url": "https://b.example/new/{}"},
-    ],
-    ids=["id", "title", "link", "tracking", "domain", "software"],
-)
-def test_changed_entries_are_not_new(change: dict[str, str], hours: int | None) -> None:
-    def feed(names: str, **fields: str) -> list[FeedEntry]:
-        return [
-            entry(n, hours and ord(n) - 96, **{key: v.format(n) for key, v in fields.items()})
-            for n in names
-        ]
-
-    assert posted(feed("bcd"), feed("adcb", **change), feed("abcd")) == ["a"]
-
-
-@pytest.mark.parametrize(
-    "shared",
-    [{"id": "1"}, {"url": "https://a.example/show"}, {"title": "Daily", "summary": "Hello"}],
-    ids=["id", "link", "text"],
-)
-def test_a_shared_field_hides_no_entry(shared: dict[str, str]) -> None:
-    a, b, c = (entry(name, hours, **shared) for name, hours in (("a", 1), ("b", 2), ("c", 3)))
-    assert posted([c], [b, c], [a, b]) == ["b", "a"]
-    assert posted([b], [a]) == ["a"]
-
-
-def test_ids_that_count_positions() -> None:
-    def feed(names: str) -> list[FeedEntry]:
-        return [entry(name, None, id=str(index)) for index, name in enumerate(names)]
-
-    assert posted(feed("bcd"), feed("abc")) == ["a"]
-
-
-def test_entries_that_return_or_move_into_view_are_not_new() -> None:
-    a, b, c = entry("a", 30), entry("b", 40), entry("c", 50)
-    assert posted([a, b], [], [a, b], [b, c], [a, b]) == []
-    assert posted([], [a, b, c]) == []
-
-
-def test_a_month_of_entries_is_no_flood() -> None:
-    month = [entry(str(day), 24 * day) for day in range(1, 32)]
-    assert posted(month[-1:], month, month, down_days=31) == ["5", "4", "3", "2", "1"]
-
-
-def test_a_restored_backup_posts_only_the_newest_entries() -> None:
-    week = [entry(str(hours), hours) for hours in range(1, 7 * 24)]
-    assert posted(week[-2:], week, week, week, down_days=7) == ["5", "4", "3", "2", "1"]
-
-
-def test_a_burst_is_spread_over_checks() -> None:
-    burst = [entry(str(hours), hours) for hours in range(1, 9)]
-    assert posted(burst[-1:], burst) == list("76543")
-    assert posted(burst[-1:], burst, burst, burst) == list("7654321")
-
-
 @pytest.mark.parametrize(
     "text",
     [
         '<rss version="2.0"><channel><title>Kiln</title><item><title>Gla',
         '<rss version="2.0"><channel><title>Kiln</title><item></channel>',
         '<rss version="2.0"><channel><title>Kiln',
+        '<feed xmlns="http://www.w3.org/2005/At',
         json.dumps(JSON_FEED)[:-1],
     ],
 )

@@ -10,11 +10,11 @@ def decode_page(data: bytes, content_type: str) -> str:
     """Return the text of a page, which may be truncated at any byte."""
     from w3lib.encoding import html_to_unicode  # imported on first use
 
-    _, text = html_to_unicode(content_type, _decompress(data))
+    _, text = html_to_unicode(content_type, decompress(data))
     return text
 
 
-def _decompress(data: bytes) -> bytes:
+def decompress(data: bytes) -> bytes:
     """Undo the compression that is left: undeclared, applied twice, or Zstandard."""
     import zstandard  # imported on first use
 

@@ -1,5 +1,6 @@
 """Feed models. A feed has the ID of its webhook, which holds everything that managers set."""
 
+from enum import IntEnum
 from typing import Annotated, Literal
 
 from msgspec import UNSET, Meta, Struct, UnsetType
@@ -54,7 +55,32 @@ class Feed(Struct, frozen=True, gc=False, kw_only=True):
     digest: bytes = b""
     """The hash of the last body, which saves parsing for sites without conditional requests."""
     seen: bytes = b""
-    """The hashes in the fingerprints of recent entries, concatenated."""
+    """The encoded `FeedHistory`."""
+
+
+class IdKind(IntEnum):
+    """Whether a site gives an entry an ID, and whether that is more than its link."""
+
+    MISSING = 0
+    LINK = 1
+    OWN = 2
+
+
+class Signature(Struct, frozen=True, gc=False, array_like=True):
+    """The hashes and the date by which an entry is recognized. A missing field is 0."""
+
+    id: int = 0
+    """That of the whole link, if the entry has no ID."""
+    id_kind: IdKind = IdKind.MISSING
+    link: int = 0
+    title: int = 0
+    text: int = 0
+    date_ms: int = 0
+
+    @property
+    def content(self) -> tuple[int, ...]:
+        """Everything but the ID."""
+        return self.link, self.title, self.text, self.date_ms
 
 
 class FeedEntry(Struct, frozen=True, gc=False, kw_only=True):
@@ -66,6 +92,9 @@ class FeedEntry(Struct, frozen=True, gc=False, kw_only=True):
     url: str = ""
     image_url: str = ""
     published_ms: int | None = None
+    signature: Signature = Signature()
+    position: int = 0
+    """Its place in the feed, counted from the end where the newer entries are."""
 
 
 class FeedDocument(Struct, kw_only=True):
