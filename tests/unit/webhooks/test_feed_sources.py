@@ -37,6 +37,8 @@ ADDRESSES = {
         github.com/ann/kiln.js/tree/main/docs""",
     "github.com/ann/kiln/tags.atom": "github.com/ann/kiln/tags",
     "github.com/ann/kiln/commits/fix/a.atom": "github.com/ann/kiln/commits/fix/a/",
+    "github.com/ann/kiln/raw/main/feed.xml": "",
+    "github.com/ann/kiln/releases/latest/download/appcast.xml": "",
     "github.com/ann.atom": "github.com/ann?tab=repositories github.com/orgs/ann",
     "store.steampowered.com/feeds/news/app/44/": """
         store.steampowered.com/app/44/Kiln/?snr=1 store.steampowered.com/agecheck/app/44/
@@ -89,6 +91,8 @@ POST = "<link rel=shortlink href='/?p=1'>"
         ("/", link("/index.json", "json") + link("/index.xml"), "/index.xml"),
         ("/", link("feed.json", "json"), "/feed.json"),
         ("/", link("/me.rdf", "rdf+xml", "meta") + link("/index.rdf", "rdf+xml"), "/index.rdf"),
+        ("/", link("/feeds/1/comments/default") + link("/feeds/posts/a"), "/feeds/posts/a"),
+        ("/articles", BLOG + link("/articles?format=rss"), "/articles?format=rss"),
         ("/@ann/1123", "", "/@ann.rss"),
         ("/users/ann", "", "/@ann.rss"),
     ],

@@ -28,6 +28,8 @@ _PERSONAL_PLAYLIST = re.compile(r"WL|LL|LM|RD(?!CLAK).*")
 _REDDIT_PARAMETERS = ("t", "q", "sort", "restrict_sr", "feed", "user")
 """What selects posts or logs in. The other parameters track who has shared a link."""
 
+_GITHUB_FEED = re.compile(r"\.atom$|^/[^/]+/[^/]+/(raw|releases/(latest/)?download)/")
+"""GitHub's own feeds, and files, which can be a project's."""
 _GITHUB_WITHOUT_FEED = re.compile(r"/[^/]+/[^/]+/(issues|pulls?|actions|projects)(/|$)")
 
 _DOMAIN = r"[\w-]+(?:\.[\w-]+)+"
@@ -144,7 +146,7 @@ def _rewrite_reddit(parts: SplitResult) -> str | None:
 
 
 def _rewrite_github(parts: SplitResult) -> str | None:
-    if parts.path.endswith(".atom") or _GITHUB_WITHOUT_FEED.match(parts.path):
+    if _GITHUB_FEED.search(parts.path) or _GITHUB_WITHOUT_FEED.match(parts.path):
         return None
     match [segment for segment in parts.path.split("/") if segment]:
         case [owner] | ["orgs", owner] | ["orgs", owner, "repositories"]:
