@@ -1,5 +1,5 @@
 // The part of a feed's dialog that finds the feed at an address, and asks whether that address is secret.
-import { createEffect, createSignal, type JSX, onCleanup, Show } from "solid-js";
+import { createEffect, createSignal, type JSX, onCleanup, onMount, Show } from "solid-js";
 import { previewFeed } from "../../../actions/webhooks/feeds.ts";
 import type { FeedPreviewObject } from "../../../core/api/schema.ts";
 import type { Id } from "../../../core/api/types.ts";
@@ -59,13 +59,18 @@ export function FeedSource(props: { source: Source; onFind: () => void }): JSX.E
     const timer = setTimeout(onFind, waitMs());
     onCleanup(() => clearTimeout(timer));
   });
+  // The buttons that lead here disappear, and would take the focus with them.
+  let field: HTMLInputElement | undefined;
+  onMount(() => field?.focus());
   const follow = (url: string) => {
+    field?.focus();
     source.type(url);
     onFind();
   };
   return (
     <>
       <TextField
+        ref={(element) => (field = element)}
         label={words.address}
         hint={source.preview() ? undefined : words.addressHint}
         inputmode="url"
