@@ -53,6 +53,7 @@ from hearth.core.threads.forums import ChannelFlag
 from hearth.core.users.presence import PresenceObject
 from hearth.core.users.relationships import RelationshipType
 from hearth.core.users.settings import ReadStateObject
+from hearth.core.webhooks.feeds.candidates import _WebFinger
 from hearth.core.webhooks.feeds.models import FeedDocument
 from hearth.core.webhooks.feeds.selection import FeedHistory
 from hearth.net.admin_server import AdminRequest
@@ -344,4 +345,5 @@ FORMATS: dict[str, object] = {
     "voice_select_protocol": SelectProtocol,
     "voice_speaking": Speaking,
     "voice_video": VideoUpdate,
+    "webfinger": _WebFinger,
 }

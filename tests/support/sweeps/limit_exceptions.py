@@ -35,7 +35,7 @@ UNTRIED = {
     r"imports.bridge.follower add_tags MAX_TAGS": "It truncates a copy, which no request runs.",
     r"messages.role_menus .*": "Saving the menu has checked that its reactions fit.",
     r"imports.feeds .*": "It truncates an import, which no single request runs.",
-    r"webhooks.feeds.reader \w+ MAX_FEED_BYTES": "It cuts a download, and rejects nothing.",
+    r"webhooks.feeds.downloads \w+ MAX_FEED_BYTES": "It cuts a download, and rejects nothing.",
     r".* MAX_CLOCK_RATE": "It is a speed, which the expiry clock's own tests check.",
     r".* (MAX_DEFERRED_ROWS|MIN_SNAPSHOT_DOCUMENTS)": "It only schedules indexing.",
     r".* MAX_NAME_INPUT_LENGTH": "It cuts input that is invalid at any such length.",

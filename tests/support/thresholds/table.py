@@ -144,7 +144,7 @@ OTHER_NUMBERS = {
         sfu.* net.voice.* net.outbound.discord.estimates.* net.outbound.discord.source.* commands.*
         net.outbound.gif_providers.PAGE_SIZE core.imports.forms.MAX_CHUNK_BYTES *.MIN_FULL_PAGE
         actions.threads.members.DEFAULT_PAGE_SIZE *.SITEMAP_ENTRIES *.PARTITIONS *.AUTHOR_SHARDS
-        *.MAX_BLOCK_IDS *._TAIL_ENTRIES util.shared_* *.SPOILER_CHANNEL
+        *.MAX_BLOCK_IDS *._TAIL_ENTRIES util.shared_* *.SPOILER_CHANNEL *.PLAYLIST_FEED_LENGTH
     """,
     "It is a limit that users know, and sweeps/limits.py or the feature's tests reach it.": """
         *.MAX_OPEN_EVENTS *.MAX_EXCEPTIONS *.MAX_FORMER_NAMES *.MAX_ACTIVE_PER_GUILD *.MAX_TOKENS
@@ -162,7 +162,7 @@ OTHER_NUMBERS = {
         *.MAX_COPIES *.MAX_RESULTS *.MAX_DECISIONS *.MAX_MISSED_MESSAGES *.MAX_OVERFLOW_IDS
         *.TITLES_PER_SEARCH *.USERS_PER_LOOKUP actions.messages.user_lookup.* *.TAIL_ROWS
         actions.moderation.member_records.MAX_ACTIONS actions.moderation.undo.manual.MAX_ENTRIES
-        *.MAX_TRACKED_MESSAGES
+        *.MAX_TRACKED_MESSAGES *.MAX_LINKED_FEEDS
         *.MAX_EMPTY_ROWS *.MIN_SUSPICIOUS_ROWS *.MEMBERS_PER_SEARCH *.MAX_FEED_ENTRIES
         *.MAX_REMEMBERED_ENTRIES *.MAX_UNPROVEN_BURST *.github_markup.MAX_TABLE_CELLS
     """,

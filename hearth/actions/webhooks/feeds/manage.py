@@ -195,7 +195,7 @@ async def _update_feed(scope: WebhookScope, body: FeedPatch) -> FeedObject:
         after = replace(after, role_id=body.role_id)
         _validate_role(scope, after)
     is_paused = await is_webhook_paused(scope.runtime, scope.snapshot, before)
-    # Whoever chooses what is posted answers for it, and mentions the role only if they may.
+    # The member who chooses the URL answers for its posts, and for their mentions.
     if body.role_id or has_new_url or is_paused:
         after = replace(after.taken_over_by(scope.caller.user_id), former_user_id=None)
     if after != before or feed != old_feed:

@@ -26,7 +26,7 @@ _PERSONAL_PLAYLIST = re.compile(r"WL|LL|LM|RD(?!CLAK).*")
 """Watch later, likes and mixes differ for each viewer."""
 
 _REDDIT_PARAMETERS = ("t", "q", "sort", "restrict_sr", "feed", "user")
-"""What selects posts or logs in. The other parameters track who has shared a link."""
+"""These select posts or log in. The other parameters track who has shared a link."""
 
 _GITHUB_FEED = re.compile(r"\.atom$|^/[^/]+/[^/]+/(raw|releases/(latest/)?download)/")
 """GitHub's own feeds, and files, which can be a project's."""
