@@ -31,6 +31,7 @@ from hearth.store.messages import journal
 from hearth.store.messages.recorder import RecordingTransaction
 from hearth.store.messages.tables import MAX_UINT64, LogTables, message_key
 from hearth.store.messages.tombstones import RECORDED_KINDS, TombstoneWriter
+from hearth.util.loop_mailbox import LoopMailbox
 
 logger = logging.getLogger(__name__)
 
@@ -125,6 +126,7 @@ class LogWriter:
         self.last_full_error: StorageFullError | None = None
         """Set after a write ran out of space, until a new message succeeds."""
         self._run_housekeeping()
+        self._mailbox = LoopMailbox()
         self._thread = threading.Thread(target=self._write_loop, name="log-writer", daemon=True)
         self._thread.start()
 
@@ -169,6 +171,7 @@ class LogWriter:
         """Write what is queued, then end the thread."""
         await self.run(self._stop)
         self._thread.join()
+        self._mailbox.close()
 
     def is_alive(self) -> bool:
         """Return whether the thread runs."""
@@ -211,7 +214,8 @@ class LogWriter:
 
     def _write_loop(self) -> None:
         queue = self._queue
-        events = self._loop.call_soon_threadsafe
+        post = self._mailbox.post
+        next_commit_at = 0.0
         while self._running:
             try:
                 # Nothing is queued while the disk is full, so poll for free space.
@@ -223,6 +227,11 @@ class LogWriter:
             except Empty:
                 self._run_housekeeping()
                 continue
+            # Waiting right after a commit would wake an idle writer just to end the delay.
+            if (delay_s := next_commit_at - time.monotonic()) > 0:
+                self.skip_delay.wait(delay_s)
+                self.skip_delay.clear()
+                next_commit_at = 0.0
             batch: list[QueuedEntry] = []
             while not isinstance(item, _Job):
                 batch.append(item)
@@ -232,26 +241,22 @@ class LogWriter:
             else:
                 self._job = item
             if batch and self._can_linger(batch):
-                events(self._on_commit, batch, self._commit(batch, self._linger(batch)))
+                post(self._on_commit, batch, self._commit(batch, self._linger(batch)))
             elif batch:
                 started_at = time.monotonic()
-                events(self._on_commit, batch, self._commit(batch))
+                post(self._on_commit, batch, self._commit(batch))
                 if len(batch) > 1 and not batch[-1][1].low_priority:
-                    self.skip_delay.wait(
-                        min(
-                            (time.monotonic() - started_at) * _COMMIT_DELAY_FACTOR,
-                            _MAX_COMMIT_DELAY_S,
-                        )
-                    )
-                    self.skip_delay.clear()
+                    now = time.monotonic()
+                    delay_s = min((now - started_at) * _COMMIT_DELAY_FACTOR, _MAX_COMMIT_DELAY_S)
+                    next_commit_at = now + delay_s
             if (job := self._job) is not None:
                 self._job = None
                 try:
                     result = job.run()
                 except Exception as error:  # noqa: BLE001 - the caller gets it
-                    events(_fail, job.future, self._translate_error(error))
+                    post(_fail, job.future, self._translate_error(error))
                 else:
-                    events(_resolve, job.future, result)
+                    post(_resolve, job.future, result)
             self._run_housekeeping()
 
     def _can_linger(self, batch: list[QueuedEntry]) -> bool:
