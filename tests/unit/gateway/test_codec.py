@@ -2,6 +2,7 @@
 
 import zlib
 from collections.abc import Callable
+from unittest.mock import Mock
 
 import msgspec
 import pytest
@@ -255,6 +256,16 @@ def test_a_zstd_stream_is_readable_around_secrets(loses_state: bool, monkeypatch
             frame = codec.encode_frame(Payload.from_json(name, d), 1, coding)
             assert read_zstd(frame, decompress) == [dispatch(1, name, d)]
     assert (len(frame) > len(d)) == loses_state
+
+
+def test_zstd_streams_share_one_search_for_secrets(monkeypatch) -> None:
+    search = Mock(wraps=codec.find_secrets)
+    monkeypatch.setattr(codec, "find_secrets", search)
+    secret = b"x" * 100
+    payload = Payload.from_json("MESSAGE_CREATE", b'[%b,{"token":"%b"}]' % (MESSAGE, secret))
+    for s in (1, 2):
+        assert secret in codec.encode_frame(payload, s, ZstdStream())
+    assert search.call_count == 1
 
 
 def test_zstd_streams_use_earlier_messages_and_a_small_window() -> None:

@@ -123,7 +123,7 @@ class Payload(Struct, gc=False, eq=False):
     packed: tuple[bytes, bytes] | None = None
     """The cached result of `pack`."""
     secrets: Spans | None = None
-    """The secrets in the tail of a large event, after `prepare_in_steps`."""
+    """The secrets in the tail, after `prepare_in_steps` or the first frame of a `ZstdStream`."""
 
     @staticmethod
     def from_json(t: str, *d: bytes) -> "Payload":
@@ -260,9 +260,14 @@ def encode_frame(payload: Encodable, s: int, coding: Compression) -> bytes:
     """Return the frame of one event with the sequence number `s` (below 10 ** 10)."""
     if isinstance(coding, ZstdStream):
         head, tail = b"%b%10d" % (_BEFORE_S, s), payload.plain[1]
-        if payload.secrets is not None:  # The tail is too large to copy.
-            return binary_frame(coding.compress(head) + coding.compress(tail, payload.secrets))
-        secrets = [(len(head) + start, len(head) + end) for start, end in _event_secrets(tail)]
+        spans = payload.secrets
+        if spans is None:
+            spans = _event_secrets(tail) or ()
+            if type(payload) is Payload and len(tail) <= COMPRESSION_BATCH_BYTES:
+                payload.secrets = spans  # Only the compression differs between sessions.
+        elif len(tail) > COMPRESSION_BATCH_BYTES:  # The tail is too large to copy.
+            return binary_frame(coding.compress(head) + coding.compress(tail, spans))
+        secrets = [(len(head) + start, len(head) + end) for start, end in spans]
         return binary_frame(coding.compress(head + tail, secrets))
     if coding is ZLIB:
         return _zlib_frame(payload, s)
