@@ -36,13 +36,11 @@ class CheckedClock:
 
     def __init__(self, system: Clock) -> None:
         self.system = system
+        self.now = system.now
+        """Returns monotonic seconds, which need no check."""
         self._min_wall = -inf
         self._max_wall = inf
         self._offset_s = 0.0
-
-    def now(self) -> float:
-        """Return monotonic seconds."""
-        return self.system.now()
 
     def wall(self) -> float:
         """Return Unix time."""

@@ -257,6 +257,8 @@ class Runtime:
         self.null_aggregate = Aggregate(self, 0)
         """The aggregate for calls that don't belong to a guild, channel or user."""
         self.receivers: list[CommitReceiver] = []
+        self.change_receivers: list[Callable[[Aggregate | None, Commit], None]] = []
+        """Called before `receivers`, but only if a commit saves or deletes. Most are messages."""
         self.pending_appends = 0
         """How many entries are queued for the message log, excluding low-priority ones."""
         self.before_batch_hooks: list[CommitCallback] = []
@@ -949,7 +951,7 @@ class Runtime:
 
         aggregate = self.aggregates.get(commit.aggregate_id)
         if aggregate is None:
-            self._notify_receivers(None, None, commit)
+            self.notify_receivers(None, None, commit)
         elif (
             buffered is None
             and aggregate.snapshot is not None  # A user's aggregate has nothing that can go stale.
@@ -994,7 +996,7 @@ class Runtime:
     def _drop_replica(self, replica: Aggregate, epoch: int) -> None:
         """Discard a stale replica. The empty commit makes its sessions re-identify."""
         del self.aggregates[replica.id]
-        self._notify_receivers(None, None, Commit(replica.id, epoch, 0))
+        self.notify_receivers(None, None, Commit(replica.id, epoch, 0))
 
     def _apply(self, aggregate: Aggregate, commit: Commit) -> None:
         old_visibility = aggregate.visibility
@@ -1008,14 +1010,18 @@ class Runtime:
             rebuild = commit.changes_visibility
             aggregate.set_snapshot(apply_commit(aggregate.snapshot, commit), rebuild=rebuild)
         if commit.members is None:
-            self._notify_receivers(aggregate, old_visibility, commit)
+            self.notify_receivers(aggregate, old_visibility, commit)
         else:
             with borrow_members(aggregate.snapshot, commit.members):
-                self._notify_receivers(aggregate, old_visibility, commit)
+                self.notify_receivers(aggregate, old_visibility, commit)
 
-    def _notify_receivers(
+    def notify_receivers(
         self, aggregate: Aggregate | None, old_visibility: VisibilityIndex | None, commit: Commit
     ) -> None:
+        """Pass on a commit that has been applied."""
+        if commit.save or commit.delete:
+            for change_receiver in self.change_receivers:
+                change_receiver(aggregate, commit)
         for receiver in self.receivers:
             receiver(aggregate, old_visibility, commit)
 

@@ -6,15 +6,17 @@ A request names whom it works for once, with `on_behalf_of`. Every queue that it
 import asyncio
 import sys
 from collections import deque
-from collections.abc import AsyncGenerator, Callable, Generator, Hashable
+from collections.abc import AsyncGenerator, Callable, Hashable
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import asynccontextmanager, contextmanager
-from contextvars import ContextVar
+from contextlib import AbstractContextManager, asynccontextmanager
+from contextvars import ContextVar, Token
 from dataclasses import dataclass
 from functools import partial
 from itertools import count
 from time import monotonic
 from typing import TypeVar
+
+from msgspec import Struct
 
 T = TypeVar("T")
 
@@ -29,19 +31,30 @@ _SERVER: Requester = ("server",)
 _requester = ContextVar[Requester]("requester", default=_SERVER)
 
 
-@contextmanager
-def on_behalf_of(person: int | str = 0, community: int = 0) -> Generator[None]:
+def on_behalf_of(person: int | str = 0, community: int = 0) -> AbstractContextManager[None]:
     """Charge the block's work to a user or an address, and to a community.
 
     Without either, the work stays charged as before.
     """
-    # A community's own work is like one more member's. It would otherwise always rank first.
-    keys = tuple(key for key in dict.fromkeys((person or -community, community)) if key)
-    token = _requester.set(keys or _requester.get())
-    try:
-        yield
-    finally:
-        _requester.reset(token)
+    if community and community != person:
+        # A community's own work is like one more member's. It would otherwise always rank first.
+        return _Charge((person or -community, community))
+    return _Charge((person,) if person else ())
+
+
+class _Charge(Struct, gc=False):
+    """Sets the requester for a block. Every call enters one, so a generator would cost too much."""
+
+    requester: Requester
+    token: Token[Requester] | None = None
+
+    def __enter__(self) -> None:
+        if self.requester:
+            self.token = _requester.set(self.requester)
+
+    def __exit__(self, *_: object) -> None:
+        if self.token is not None:
+            _requester.reset(self.token)
 
 
 @dataclass(slots=True)

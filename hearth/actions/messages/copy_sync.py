@@ -93,14 +93,14 @@ async def run_copy_sync(runtime: Runtime) -> None:
     """Watch for deleted channels and accounts, which the journal does not record."""
     wakeup = asyncio.Event()
 
-    def wake(aggregate: object, before: object, commit: Commit) -> None:
-        if commit.delete and any(
+    def wake(aggregate: object, commit: Commit) -> None:
+        if any(
             isinstance(n, Channel | Guild | User | DeletedChannel | OwnerAction)
             for n in commit.delete
         ):
             wakeup.set()
 
-    runtime.receivers.append(wake)
+    runtime.change_receivers.append(wake)
     runtime.partitions.acquired.append(lambda _: wakeup.set())
 
     async def sync() -> None:

@@ -56,7 +56,7 @@ class AudienceCache:
         self.has_recipients = False
         """Whether anyone on the server can be notified."""
         runtime.write_hooks.append(self._record_changes)
-        runtime.receivers.append(lambda _aggregate, _before, commit: self._on_commit(commit))
+        runtime.change_receivers.append(self._on_commit)
         runtime.cache_hooks.append(lambda _: self._invalidate_all())
 
     async def refresh(self) -> None:
@@ -117,9 +117,8 @@ class AudienceCache:
         changed = takewhile(has_changed, reversed(self._changes))
         return {user_id for user_id in changed if user_id in members or user_id in known}
 
-    def _on_commit(self, commit: Commit) -> None:
-        if commit.save or commit.delete:
-            self._record_changes((*commit.save, *commit.delete))
+    def _on_commit(self, aggregate: object, commit: Commit) -> None:
+        self._record_changes((*commit.save, *commit.delete))
 
     def _record_changes(self, entities: Iterable[object]) -> None:
         for entity in entities if self._entries else ():

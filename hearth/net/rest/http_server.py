@@ -1,8 +1,8 @@
 """The HTTP server: protocol detection, per-IP connection limits and slow client timeouts.
 
 Like net/gateway/websocket/handshake.py, it uses aiohttp internals: `transport`, `_current_request`,
-`_handle_request`, `_request_count`, `_request_in_progress`, `_paused`, `_messages`, `_waiter` and
-`_next_keepalive_close_time`.
+`_handle_request`, `_request_count`, `_request_in_progress`, `_paused`, `_messages`, `_waiter`,
+`_next_keepalive_close_time`, `pause_reading` and `resume_reading`.
 tests/integration/rest/test_slow_clients.py and tests/sfu/test_tcp.py check that they still work.
 """
 
@@ -289,6 +289,7 @@ class _AiohttpConnection(ContinuingHandler):
     """A connection that aiohttp serves, with its state at the last sweep."""
 
     __slots__ = (
+        "_has_paused",
         "_head_started_at",
         "_last_request",
         "_received_at",
@@ -307,6 +308,7 @@ class _AiohttpConnection(ContinuingHandler):
         """The key for `ConnectionLimiter.release`."""
         self._received_at = self._loop.time()
         self._head_started_at: float | None = self._received_at
+        self._has_paused = False
         self._last_request: web.BaseRequest | None = None
         self._request_seen_at = 0.0
         self._unsent_bytes = 0
@@ -330,6 +332,15 @@ class _AiohttpConnection(ContinuingHandler):
             self._head_started_at = None
         elif data and self._head_started_at is None and self._is_idle():
             self._head_started_at = self._received_at
+
+    def pause_reading(self) -> None:
+        self._has_paused = True
+        super().pause_reading()
+
+    def resume_reading(self, resume_parser: bool = True) -> None:
+        # aiohttp calls this twice for every body, and runs its parser again even without a pause.
+        if self._has_paused:
+            super().resume_reading(resume_parser)
 
     def _is_idle(self) -> bool:
         """Return whether aiohttp has written every response and waits for the next request."""

@@ -132,6 +132,7 @@ class VoiceGateway:
         self._afk_at = 0.0
         self.closing = False
         self.connections: set[ParticipantConnection] = set()
+        runtime.change_receivers.append(lambda _, commit: self.p2p.apply_commit(commit))
         runtime.receivers.append(self.receive)
         for aggregate in runtime.aggregates.values():
             # These users were in voice before the server restarted.
@@ -403,7 +404,6 @@ class VoiceGateway:
         for entity in commit.delete:
             if isinstance(entity, VoiceState):
                 self._waiting.pop((entity.home_id, entity.user_id), None)
-        self.p2p.apply_commit(commit)
         participants = self._participants.in_aggregate(commit.aggregate_id)
         if not participants:
             return

@@ -48,8 +48,7 @@ def publish_locally(
         aggregate.set_snapshot(apply_commit(aggregate.snapshot, commit), rebuild=False)
         aggregate.mark_cache_stale()
     with borrow_members(aggregate.snapshot, members):
-        for receiver in runtime.receivers:
-            receiver(aggregate, aggregate.visibility, commit)
+        runtime.notify_receivers(aggregate, aggregate.visibility, commit)
 
 
 def remove_stale(runtime: Runtime, stale: Iterable[StaleEntity]) -> None:

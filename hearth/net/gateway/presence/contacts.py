@@ -11,7 +11,6 @@ from hearth.core.ports.errors import DatabaseUnavailableError
 from hearth.core.users.events import FriendPresence, RelationshipAdd
 from hearth.core.users.presence import SharedPresence
 from hearth.core.users.relationships import Relationship, RelationshipType
-from hearth.core.visibility import VisibilityIndex
 from hearth.net.gateway.presence.ports import SessionHub
 from hearth.net.gateway.session import Session
 from hearth.runtime.aggregate import Aggregate
@@ -49,7 +48,7 @@ class ContactPresences:
         self._befriended: set[int] = set()
         """The new friends of restored users."""
         self._reloading: asyncio.Task[None] | None = None
-        self._runtime.receivers.append(self._on_commit)
+        self._runtime.change_receivers.append(self._on_commit)
         self._runtime.cache_hooks.append(self._suspend_all)
         self._directory.demands.append(self._viewers.keys)
 
@@ -124,11 +123,7 @@ class ContactPresences:
         event = FriendPresence(user_id, contact_id, presence and presence.for_user(contact_id))
         self._hub.router.send_to_user(event, None, sessions)
 
-    def _on_commit(
-        self, aggregate: Aggregate | None, before: VisibilityIndex | None, commit: Commit
-    ) -> None:
-        if not (commit.save or commit.delete):
-            return
+    def _on_commit(self, aggregate: Aggregate | None, commit: Commit) -> None:
         for event in commit.events:
             # A new friend's presence follows, even if an open DM has shown it before.
             if (
