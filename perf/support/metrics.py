@@ -109,6 +109,7 @@ METRICS = {
     "latency": MetricLabel(
         DELIVERY, "10 messages/s to 1,000 sessions", "delivery p99 / C program", "×"
     ),
+    "post": MetricLabel(DELIVERY, "one post after another", "CPU / aiohttp and LMDB alone", "×"),
     "acks": MetricLabel(DELIVERY, "1,000 messages/s in 100 channels", "ack p99", "ms"),
     "ready.bot": MetricLabel(DELIVERY, "a bot logs in and fetches 10,000 members", "CPU", "ms"),
     "relay.delay": MetricLabel(

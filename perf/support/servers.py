@@ -1,4 +1,4 @@
-"""Starts the servers to compare: Hearth, a minimal C program and InspIRCd."""
+"""Starts the servers to compare: Hearth, a minimal C program, bare aiohttp and InspIRCd."""
 
 from __future__ import annotations
 
@@ -92,6 +92,15 @@ def c_baseline(frame: Path | None = None) -> Server:
     return Server(
         "c", [str(compile_program("floor")), str(port), *([str(frame)] if frame else [])], port
     )
+
+
+def bare_aiohttp() -> Server:
+    """Start a server that only stores posts, with an empty log on the same disk as Hearth's."""
+    port, folder = free_port(), BUILD / "bare"
+    shutil.rmtree(folder, ignore_errors=True)
+    folder.mkdir(parents=True)
+    command = module_command("perf.support.bare_server", folder, port)
+    return Server("bare", command, port, speaks=False, env=_environment())
 
 
 INSPIRCD_CONFIG = """

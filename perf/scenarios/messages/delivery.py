@@ -109,7 +109,7 @@ def wss(scale: Scale) -> list[Result]:
     dearer = ratios(cpu["hearth"], cpu["inspircd"])
     result = f"{format_spread(faster)}; {median(rate['hearth']):.0f} a second"
     return [
-        Result("wss", result, "≥ 1.5", median(faster) >= 1.5, rate),
+        Result("wss", result, "≥ 2.5", median(faster) >= 2.5, rate),
         Result("wss.cpu", format_spread(dearer), "", None, cpu),
     ]
 
