@@ -284,11 +284,17 @@ async def test_messages_are_purged(guild_env: JsGuildEnv) -> None:
 
 async def test_search(guild_env: JsGuildEnv) -> None:
     node = await guild_env.node()
-    message = await guild_env.say(guild_env.bob, "lunch at noon")
     await guild_env.say(guild_env.ann, "lunch at one")
+    message = await guild_env.say(guild_env.bob, "lunch at noon")
     code = """
-        const found = await guild.searchMessages({content: "lunch", channelIds: [channel],
+        const search = () => guild.searchMessages({content: "lunch", channelIds: [channel],
           authorIds: [values.bob, client.user]});
+        let found = await search();
+        // The index is written in the background.
+        for (let tries = 0; tries < 40 && !found.totalResults; tries++) {
+          await new Promise((done) => setTimeout(done, 500));
+          found = await search();
+        }
         return [found.totalResults, [...found.messages.keys()]];
     """
     assert await guild_env.run(node, code, bob=str(guild_env.bob.id)) == [1, [message]]

@@ -111,7 +111,7 @@ async def vote_by_keys(page: Page) -> None:
     await expect(header(page, "Vote")).to_be_focused()
     await page.keyboard.press("Enter")
     # The edit renames the open item, adds one before it, and moves all of them into a container.
-    await expect(header(page, "Your team (1 votes)")).to_be_visible()
+    await expect(page.get_by_role("button", name="Your team (1 votes) Vote for a")).to_be_visible()
     await expect(page.locator("article button[aria-expanded=true]")).to_contain_text(
         ["Rules", "Your team"]
     )

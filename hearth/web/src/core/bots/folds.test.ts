@@ -1,4 +1,4 @@
-// What stays open when a bot edits its collapsibles.
+// Items stay open when a bot edits its collapsibles.
 import { expect, test } from "vitest";
 import { matchFolds } from "./folds.ts";
 

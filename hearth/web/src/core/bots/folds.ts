@@ -4,7 +4,7 @@ import type { CollapsibleItem } from "./components.ts";
 /** Unrelated labels share a letter or two by chance. */
 const MIN_SIMILARITY = 0.3;
 
-/** What a reader sees of an item. `expanded` is what the bot asked for. */
+/** The state of an item for one reader. `expanded` is the default that the bot sent. */
 export interface Fold {
   label: string;
   expanded: boolean;

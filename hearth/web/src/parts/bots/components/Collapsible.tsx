@@ -65,23 +65,19 @@ function Item(props: { item: CollapsibleItem; content: Content }): JSX.Element {
         type="button"
         class={styles.header}
         aria-expanded={isOpen()}
-        aria-labelledby={`${id}-label`}
-        aria-describedby={`${id}-description`}
         onClick={(event) => {
           folds?.toggle(props.item);
           keepInView(event.currentTarget);
         }}
       >
-        <bdi id={`${id}-label`} class={styles.label}>
+        <bdi id={id} class={styles.label}>
           {props.item.label}
         </bdi>
-        <bdi id={`${id}-description`} class={styles.description}>
-          {props.item.description}
-        </bdi>
+        <bdi class={styles.description}>{props.item.description}</bdi>
         <Icon name="chevron" />
       </button>
       <Show when={isOpen()}>
-        <div class={styles.content} role="group" aria-labelledby={`${id}-label`}>
+        <div class={styles.content} role="group" aria-labelledby={id}>
           {untrack(() => props.content(() => props.item))}
         </div>
       </Show>
