@@ -1,6 +1,6 @@
 """Reads a fragment of HTML as a visitor sees it, and writes it as text or as Markdown.
 
-Whatever takes a click to see is left out: spoilers, and the inside of a closed `<details>`.
+Spoilers and the inside of a closed `<details>` take a click to see, so they are left out.
 """
 
 import re

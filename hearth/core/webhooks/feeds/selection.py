@@ -40,7 +40,7 @@ _HISTORY_PREFIX = b"history:"
 
 
 class FeedHistory(Struct, kw_only=True):
-    """What a feed remembers between checks."""
+    """The entries that a feed remembers between checks."""
 
     entries: list[Signature] = []
     """Those of the last check in feed order, followed by earlier ones."""
@@ -49,7 +49,7 @@ class FeedHistory(Struct, kw_only=True):
     trend: int = 0
     """Positive if undated entries have lately appeared at the top, and negative for the bottom."""
     fingerprints: bytes = b""
-    """What an earlier release remembered."""
+    """The hashes that an earlier release stored."""
 
 
 class Selection(Struct, frozen=True):
