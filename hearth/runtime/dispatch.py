@@ -291,7 +291,10 @@ async def _dispatch_in_leader(call: _Call, read: RequestReader | None) -> Operat
             call.content = await read(partial(_check_upload, call))
             aggregate = await _reload(call, thread_id)
         if operation.before_lock is not None:
-            async with operation.before_lock(_authorize(call, aggregate), call.content.body):
+            early_scope = _authorize(call, aggregate)
+            if isinstance(early_scope, GuildScope):
+                await enforce_sanctions(early_scope, operation, call.content.body)
+            async with operation.before_lock(early_scope, call.content.body):
                 value = await _run_locked(call, await _reload(call, thread_id), scope)
         elif operation.commits and call.aggregate_id:
             value = await _run_locked(call, aggregate, scope)
