@@ -42,6 +42,9 @@ _RELAYS = ip_network("192.88.99.0/24")
 _COMPATIBLE = ip_network("::/96")
 _NAT64 = ip_network("64:ff9b::/96")
 
+_DOTTED_NAME = re.compile(r"[\w-]+(\.[\w-]+)+", re.ASCII)
+"""A proxy may read another host into any other character, as in `127.0.0.%31`."""
+
 MAX_LOOKUPS = 64
 """Maximum number of concurrent DNS lookups. Each uses a thread, even after a timeout."""
 
@@ -172,16 +175,19 @@ class OutboundPolicy:
 
     async def resolve(self, host: str, port: int) -> list[str]:
         """Return the IP addresses of a host; `BlockedHostError` if one of them is internal."""
-        if self._lookups.is_full(MAX_LOOKUPS):
-            raise OSError("too many host names are being looked up")
-        lookup = await self._lookups.start(partial(self._resolve_in_thread, host))
-        addresses = await asyncio.shield(lookup)
+        addresses = await asyncio.shield(await self._start_lookup(host))
         if not self._is_proxy(host, port) and (host, port) not in self._allowed:
             _require_public(host, addresses)
         return addresses
 
     def _is_proxy(self, host: str, port: int | None) -> bool:
         return self._proxy is not None and (host, port) == (self._proxy.raw_host, self._proxy.port)
+
+    async def _start_lookup(self, host: str) -> asyncio.Future[list[str]]:
+        if self._lookups.is_full(MAX_LOOKUPS):
+            # Not `BlockedHostError`, which callers take as final.
+            raise OSError("too many host names are being looked up")
+        return await self._lookups.start(partial(self._resolve_in_thread, host))
 
     def _resolve_in_thread(self, host: str) -> asyncio.Future[list[str]]:
         """Resolve a host in a dedicated daemon thread.
@@ -237,14 +243,12 @@ class OutboundPolicy:
         if _is_numeric(host):
             return
         name = host.rstrip(".")
-        if "." not in name or is_private(name):
+        if not _DOTTED_NAME.fullmatch(name) or is_private(name):
             raise BlockedHostError(f"{host} is not a public name.")
         now = time.monotonic()
         started_at, lookup = self._proxied_lookups.get(host, (now, None))
         if lookup is None or now - started_at > PROXIED_LOOKUP_TTL_S:
-            if self._lookups.is_full(MAX_LOOKUPS):
-                raise BlockedHostError("Too many host names are being looked up.")
-            lookup = await self._lookups.start(partial(self._resolve_in_thread, host))
+            lookup = await self._start_lookup(host)
             started_at = now = time.monotonic()
             self._proxied_lookups[host] = started_at, lookup
         await asyncio.wait([lookup], timeout=started_at + PROXIED_LOOKUP_WAIT_S - now)
@@ -294,5 +298,5 @@ def _is_numeric(host: str) -> bool:
 
     aiohttp does not resolve all such hosts, and a proxy may accept more forms than this machine.
     """
-    last_label = host.rstrip(".").rpartition(".")[2]
+    last_label = host.lower().rstrip(".").rpartition(".")[2]
     return ":" in host or re.fullmatch(r"\d+|0x[0-9a-f]*", last_label) is not None

@@ -236,7 +236,11 @@ async def test_a_proxy_gets_the_allowed_requests(proxy: str, host: str):
 
 
 @pytest.mark.parametrize(
-    "host", ["127.0.0.1", "0x7f.0.0.1", "127.0.0.0x1", "localhost", "wiki", "wiki.", "db.internal."]
+    "host",
+    [
+        *("127.0.0.1", "0x7f.0.0.1", "127.0.0.0x1", "127.0.0.0X1", "127.0.0.%31"),
+        *("localhost", "wiki", "wiki.", "db.internal.", "db.%69nternal"),
+    ],
 )
 async def test_a_proxy_gets_no_internal_name_even_without_dns(proxy: str, host: str):
     def resolve(name: str) -> list[str]:
@@ -244,7 +248,7 @@ async def test_a_proxy_gets_no_internal_name_even_without_dns(proxy: str, host: 
 
     async with OutboundPolicy([], resolve, proxy=proxy).create_session() as client:
         with pytest.raises(BlockedHostError):
-            await _get(client, f"http://{host}/")
+            await client.get(URL(f"http://{host}/", encoded=True))  # Like a push address.
 
 
 async def test_a_proxy_gets_no_name_of_an_internal_address(proxy: str, monkeypatch):
@@ -253,7 +257,7 @@ async def test_a_proxy_gets_no_name_of_an_internal_address(proxy: str, monkeypat
             with pytest.raises(BlockedHostError, match="not public"):
                 await _get(client, "http://wiki.example/")
         monkeypatch.setattr(policy, "MAX_LOOKUPS", 0)
-        with pytest.raises(BlockedHostError, match="Too many"):
+        with pytest.raises(OSError, match="too many"):
             await _get(client, "http://other.example/")
 
 
@@ -283,6 +287,15 @@ async def test_no_proxy_exempts_a_host(site: int, proxy: str, monkeypatch, no_pr
     host = f"wiki.example:{site}"
     async with OutboundPolicy([host], _resolve, proxy=proxy).create_session() as client:
         assert await _get(client, f"http://{host}/") == (host if is_direct else "proxied")
+
+
+async def test_a_redirect_leaves_an_exemption_behind(site: int, proxy: str, monkeypatch):
+    monkeypatch.setenv("no_proxy", "wiki.example")
+    host = f"wiki.example:{site}"
+    async with OutboundPolicy([host], _resolve, proxy=proxy).create_session() as client:
+        assert await _get(client, f"http://{host}/", "http://unknown.example/") == "proxied"
+        with pytest.raises(BlockedHostError, match="not public"):
+            await _get(client, f"http://{host}/", "http://internal.example/")
 
 
 async def test_an_exemption_allows_no_internal_host(site: int, proxy: str, monkeypatch):
