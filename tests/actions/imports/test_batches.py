@@ -6,10 +6,11 @@ import pytest
 from msgspec.structs import replace
 
 from hearth.actions.imports import channel_importer, tasks
-from hearth.core.imports.foreign import ForeignAttachment
+from hearth.core.imports.foreign import ForeignAttachment, ForeignEmoji
 from hearth.core.messages.record import decode_record
 from tests.support.actions.fake_source import OLD, TALK, old_id
 from tests.support.actions.import_runs import ImportEnv, losses, move, single_process
+from tests.support.samples.images import still
 
 __all__ = ["move"]
 
@@ -78,6 +79,39 @@ async def test_a_crash_before_the_checkpoint_neither_loses_nor_doubles(
     assert (done["done"]["messages"], done["losses"]) == (15, [])
     stored = [id for thread in threads for id in await move.ids(thread)]
     assert stored == [old_id(number) for number in range(16) if number != 3]
+
+
+@single_process
+async def test_a_thread_deleted_before_the_checkpoint_stops_nothing(
+    move: ImportEnv, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(channel_importer, "CONVERT_BATCH_SIZE", 6)
+    deleted, *others = add_threads(move, 8)
+    move.old.pages_left = 5
+    await move.check(**EXPORT)
+    await move.step("start", owner="dan")
+    await move.old.held.wait()
+    await move.app.call("delete_channel", move.owner, channel_id=deleted)
+    move.old.released.set()
+    assert (await move.rested())["state"] == "done"
+    stored = [id for thread in others for id in await move.ids(thread)]
+    assert stored == [*map(old_id, range(2, 16))]
+
+
+@single_process
+async def test_threads_can_have_the_same_emoji_and_file(move: ImportEnv) -> None:
+    threads = add_threads(move, 2)
+    move.old.files = {"png": still(), "a": b"minutes"}
+    emoji = ForeignEmoji(id=OLD + 77, url="png")
+    file = ForeignAttachment(id=old_id(9), filename="a.txt", url="a")
+    for number, thread in enumerate(threads, start=10):
+        move.old.say(thread, [number], emojis=[emoji], attachments=[file])
+    assert (await move.whole(**EXPORT))["state"] == "done"
+    for thread in threads:
+        (record,) = await move.runtime.log.page(thread, 1)
+        row = await move.runtime.metadata.file(decode_record(record).attachments[0].id)
+        assert row is not None
+        assert row.channel_id == thread
 
 
 @single_process
