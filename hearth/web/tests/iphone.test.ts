@@ -47,6 +47,15 @@ test("a download that outlasts the tap is shared with a second one", async () =>
   await vi.waitFor(() => expect(document.querySelector("dialog")).toBeNull());
 });
 
+test("without a share sheet, a file opens during a tap of its own", () => {
+  const open = vi.spyOn(window, "open").mockReturnValue(null);
+  vi.stubGlobal("navigator", { userAgent: "iPhone", standalone: true });
+  saveFile("/export", "den.zip");
+  expect(open).not.toHaveBeenCalled();
+  button("den.zip")?.click();
+  expect(open).toHaveBeenCalledWith("/export", "_blank", "noopener");
+});
+
 test("closing the share sheet is no error", async () => {
   installApp({}).mockRejectedValue(new DOMException("", "AbortError"));
   saveFile(new Blob(["key"]), "key.txt");

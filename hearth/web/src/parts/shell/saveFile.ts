@@ -1,6 +1,7 @@
 // The only way to save a file. In the installed iPhone app, a download would open a preview that has no way back.
 import { isAppleApp } from "../../ui/install.ts";
 import { touch } from "../../ui/media.ts";
+import { offerToOpen } from "./OpenDialog.tsx";
 import { openSaveDialog, type SaveItem } from "./SaveDialog.tsx";
 
 /** Time for the browser to begin saving a file. */
@@ -8,13 +9,13 @@ const SAVE_MS = 60_000;
 /** Browsers drop a download that follows another too closely. */
 const DOWNLOAD_INTERVAL_MS = 300;
 
+const saveInAppleApp = (items: SaveItem[]) => ("share" in navigator ? openSaveDialog(items) : offerToOpen(items));
+
 /** Save some data, or the file at a URL. Without `name`, the server names it. */
 export function saveFile(source: Blob | string, name = ""): void {
-  if (isAppleApp() && "share" in navigator) return openSaveDialog([{ source, name }]);
+  if (isAppleApp()) return saveInAppleApp([{ source, name }]);
   const href = typeof source === "string" ? source : URL.createObjectURL(source);
-  // Without HTTPS, the app has no share sheet.
-  if (isAppleApp()) window.open(href, "_blank", "noopener");
-  else Object.assign(document.createElement("a"), { href, download: name }).click();
+  Object.assign(document.createElement("a"), { href, download: name }).click();
   if (href !== source) setTimeout(() => URL.revokeObjectURL(href), SAVE_MS);
 }
 
@@ -24,7 +25,7 @@ function downloadEach(items: SaveItem[]): void {
 
 /** Save several files in one step. A phone gets them in its share sheet, which leads to its gallery. */
 export function saveFiles(items: SaveItem[]): void {
-  if (isAppleApp() && "share" in navigator) return openSaveDialog(items);
+  if (isAppleApp()) return saveInAppleApp(items);
   const canShare = touch() && navigator.canShare?.({ files: [new File([], "photo.jpg", { type: "image/jpeg" })] });
   if (canShare) openSaveDialog(items, downloadEach);
   else downloadEach(items);
