@@ -3,6 +3,7 @@
 Interaction follow-ups share these routes, and plug in through `ExecuteScope.token_scopes`.
 """
 
+from functools import partial
 from typing import ClassVar
 
 from msgspec import UNSET
@@ -44,6 +45,7 @@ from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import Params
+from hearth.util.fair_queue import compute_threads
 
 PATH = "/webhooks/{webhook_id}/{webhook_token}"
 
@@ -288,6 +290,7 @@ async def execute_github_compatible_webhook(
     event = str(scope.params.get("event", ""))
     if not event:
         raise invalid_form((("X-GitHub-Event",), "BASE_TYPE_REQUIRED", "This header is required"))
-    message = from_github(event, body)
+    message = await compute_threads.run(partial(from_github, event, body))
     if message is not None:
+        scope.authorize()  # The token may have been replaced meanwhile.
         await post_webhook_message(scope, message)

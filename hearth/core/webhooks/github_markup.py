@@ -1,8 +1,6 @@
 """Converts GitHub's Markdown, which may contain HTML, to Discord's."""
 
 import re
-from functools import cache
-from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
@@ -11,9 +9,6 @@ from hearth.core.text.markdown_writer import Span, write_line
 from hearth.core.text.shortcodes import replace_shortcodes
 from hearth.core.webhooks.feeds.urls import resolve_link
 
-if TYPE_CHECKING:
-    from markdown_it import MarkdownIt
-
 MAX_BODY_LENGTH = 500
 """Maximum displayed length of a description or comment."""
 
@@ -21,7 +16,7 @@ MAX_INPUT_LENGTH = 65_536
 """Maximum input length of a description or comment. GitHub has the same limit."""
 
 MAX_PARSED_LENGTH = 4000
-"""Parsing blocks the event loop, and the start of a text is enough for an excerpt."""
+"""Parsing is slow, and the start of a text is enough for an excerpt."""
 
 MAX_TABLE_CELLS = 2000
 """The parser pads each row to the header's width, so a short text can make a huge table."""
@@ -37,7 +32,7 @@ def convert_body(text: str | None, page_url: str | None) -> str:
     """Return the start of a description or comment. Relative links start from `page_url`."""
     # A template's comments can be longer than the part that is parsed.
     source = _COMMENT.sub(r"\g<code>", (text or "")[:MAX_INPUT_LENGTH])
-    html = _load_parser().render(_take_start(source))
+    html = _render(_take_start(source))
     lines = read_html(html, names_images=True).lines
     room = MAX_LINKS_LENGTH
     for line in lines:
@@ -62,9 +57,8 @@ def _take_start(source: str) -> str:
     return "\n".join(lines[: MAX_TABLE_CELLS // columns + 1])
 
 
-@cache
-def _load_parser() -> "MarkdownIt":
+def _render(source: str) -> str:
     from markdown_it import MarkdownIt  # imported on first use
 
-    # Clients link bare URLs themselves.
-    return MarkdownIt("gfm-like2", {"breaks": True, "linkify": False})
+    # A parser compiles its rules on first use, so threads share none. Clients link bare URLs.
+    return MarkdownIt("gfm-like2", {"breaks": True, "linkify": False}).render(source)
