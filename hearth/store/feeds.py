@@ -77,7 +77,9 @@ class _Channel(Struct, kw_only=True):
     author_url: str = ""
 
 
-def parse_feed(data: bytes, content_type: str, url: str, private_url: str) -> FeedDocument:
+def parse_feed(
+    data: bytes, content_type: str, url: str, private_url: str, public_parts: str = ""
+) -> FeedDocument:
     """Parse a response, which was cut if it has `MAX_FEED_BYTES`."""
     text = decode_feed(data, content_type).strip()
     is_cut = len(data) >= MAX_FEED_BYTES
@@ -95,7 +97,7 @@ def parse_feed(data: bytes, content_type: str, url: str, private_url: str) -> Fe
     except RecursionError:
         return FeedDocument(problem="too_complex")
     site_url = resolve_link(url, channel.link)
-    secrets = SecretFilter([private_url, url] if private_url else [], site_url)
+    secrets = SecretFilter([private_url, url] if private_url else [], site_url, public_parts)
     entries = _EntryBuilder(channel, url, secrets).build_all()
     dates = [entry.published_ms for entry in entries if entry.published_ms]
     # The majority decides, because a pinned entry at either end would mislead.

@@ -340,7 +340,7 @@ class ImagePool:
             await asyncio.to_thread(file.unlink, missing_ok=True)
 
     async def parse_feed(
-        self, data: bytes, content_type: str, url: str, private_url: str
+        self, data: bytes, content_type: str, url: str, private_url: str, public_parts: str
     ) -> FeedDocument:
         async with self._temp_file() as original, self._temp_file() as result:
             await asyncio.to_thread(self._append, original, data)
@@ -351,6 +351,7 @@ class ImagePool:
                 content_type=content_type,
                 url=url,
                 private_url=private_url,
+                public_parts=public_parts,
             )
             encoded = await asyncio.to_thread(result.read_bytes)
         return msgspec.msgpack.decode(encoded, type=FeedDocument)

@@ -370,7 +370,13 @@ def _parse_feed(request: dict[str, Any]) -> dict[str, Any]:
     from hearth.store.feeds import parse_feed  # imported on first use
 
     data = Path(request["file"]).read_bytes()
-    document = parse_feed(data, request["content_type"], request["url"], request["private_url"])
+    document = parse_feed(
+        data,
+        request["content_type"],
+        request["url"],
+        request["private_url"],
+        request["public_parts"],
+    )
     Path(request["into"]).write_bytes(msgspec.msgpack.encode(document))
     return {}
 

@@ -402,6 +402,7 @@ feed = Feed(
     last_modified="Fri, 15 Jan 2027 08:00:00 GMT",
     digest=b"\x00\x02",
     seen=b"\x00\x03",
+    public_parts="blog",
 )
 webhook_use = WebhookUse(webhook_id=971, used_at_ms=1 << 41)
 interaction = Interaction(

@@ -1,11 +1,15 @@
 """Which URLs of feeds are public, and what a private feed may post."""
 
+import sqlite3
+from contextlib import closing
 from html import escape
+from importlib.resources import files
 
 import pytest
 
 from hearth.core.webhooks.feeds.models import FeedDocument
 from hearth.core.webhooks.feeds.privacy import decide_is_public, is_public_url
+from hearth.store import migrations
 from hearth.store.feeds import parse_feed
 from tests.support.feed_site import rss
 
@@ -134,6 +138,31 @@ def test_only_a_link_to_the_feeds_own_site_is_kept_without_its_secret(
 ) -> None:
     url, link = split(case)
     assert read(url, "", link_to(link)).entries[0].url == posted
+
+
+@pytest.mark.parametrize(
+    ("case", "is_kept"),
+    [
+        ("a.example/blog/category/glaze/feed a.example/blog/1", True),
+        ("a.example/podcast/feed?key=7f3a9c2e b.example/podcast/1", True),
+        ("a.example/feed?type=news&key=sunshine a.example/1?section=news", True),
+        ("gitlab.com/ann/kiln2x/-/issues.atom?feed_token=7f3a9c2e gitlab.com/ann/kiln2x/1", True),
+        ("gitlab.com/ann/kiln.atom?feed_token=7f3a9c2e gitlab.com/7f3a9c2e", False),
+        ("a.example/blog/sunshine/feed a.example/blog/sunshine/1", False),
+        ("news/sunshine/feed news/sunshine/1", False),
+    ],
+)
+def test_a_feed_of_an_earlier_release_keeps_its_links_and_its_secret(
+    case: str, is_kept: bool
+) -> None:
+    with closing(sqlite3.connect(":memory:")) as database:
+        database.executescript("CREATE TABLE feeds (is_public); INSERT INTO feeds VALUES (0)")
+        database.executescript((files(migrations) / "0100_feed_histories.sql").read_text())
+        (public_parts,) = database.execute("SELECT public_parts FROM feeds").fetchone()
+    url, link = split(case)
+    text = rss(f"<item>{link_to(link)}</item>", more="<link>https://c.example/news/</link>")
+    (entry,) = parse_feed(text.encode(), "text/xml", url, url, public_parts).entries
+    assert entry.url == (link if is_kept else "https://c.example/news/")
 
 
 def test_only_an_answer_makes_a_url_with_room_for_a_secret_public() -> None:

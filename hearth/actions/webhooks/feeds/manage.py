@@ -224,11 +224,12 @@ def _change_address(scope: WebhookScope, feed: Feed, body: FeedPatch) -> Feed:
             raise invalid_form((("url",), "BASE_TYPE_REQUIRED", "This field is required"))
         return replace(feed, is_public=False) if body.is_public is False else feed
     url, old_url = _require_url(body.url), unseal_url(runtime, feed)
+    # This comes first, or the limit itself would tell a right guess from a wrong one.
+    scope.rate_limit("feed requests", FETCH_RATE)
     if old_url and url == old_url:
         if body.is_public is None:
             return feed
         return replace(feed, is_public=decide_is_public(url, body.is_public))
-    scope.rate_limit("feed requests", FETCH_RATE)
     is_public = decide_is_public(url, body.is_public)
     # Like a new feed, it takes what is there for old. The delay of its check counts from now.
     changed = new_feed(runtime, feed.id, feed.guild_id, url, is_public=is_public)

@@ -137,8 +137,9 @@ async def _fetch(runtime: Runtime, feed: Feed, url: str, preview: Preview | None
     if preview:
         preview.is_parsing = True
     try:
-        parse = runtime.images.parse_feed
-        document = await parse(response.data, response.content_type, response.url, private_url)
+        document = await runtime.images.parse_feed(
+            response.data, response.content_type, response.url, private_url, feed.public_parts
+        )
     except InvalidImageError:
         raise FeedError("too_complex") from None
     if preview:

@@ -146,11 +146,12 @@ class MediaProcessor(Protocol):
         ...
 
     async def parse_feed(
-        self, data: bytes, content_type: str, url: str, private_url: str
+        self, data: bytes, content_type: str, url: str, private_url: str, public_parts: str
     ) -> "FeedDocument":
         """Parse a feed, or find the feed of a web page, in a subprocess.
 
         `url` is the response's. `private_url` is the request's if it may have a secret, or empty.
+        `public_parts` is that of the `Feed`.
         Raises `InvalidImageError` if it needs too much memory or time, and `StorageError`.
         """
         ...

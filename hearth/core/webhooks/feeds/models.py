@@ -56,6 +56,8 @@ class Feed(Struct, frozen=True, gc=False, kw_only=True):
     """The hash of the last body, which saves parsing for sites without conditional requests."""
     seen: bytes = b""
     """The encoded `FeedHistory`."""
+    public_parts: str = ""
+    """Words that are known not to be the URL's secret, and hosts without secrets in their paths."""
 
 
 class IdKind(IntEnum):

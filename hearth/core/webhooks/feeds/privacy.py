@@ -48,16 +48,17 @@ def decide_is_public(url: str, answer: bool | None) -> bool:
 class SecretFilter:
     """Removes the secrets in some URLs from what their feed says."""
 
-    def __init__(self, urls: Collection[str], site_url: str) -> None:
+    def __init__(self, urls: Collection[str], site_url: str, public_parts: str) -> None:
         """`site_url` is the feed's link to its website, which shows that a name is no secret."""
         self.is_private = bool(urls)
+        public = set(public_parts.split())
         self._hosts = {_find_site_host(url) for url in [*urls, site_url]}
         names = set(filter(_SLUG.fullmatch, map(str.lower, _find_path_parts(site_url))))
         if any(urlsplit(url).path == urlsplit(site_url).path for url in urls):
             names.clear()  # The feed links to itself.
         secrets, page_secrets = set[str](), set[str]()
         for url in urls:
-            parts, values = _find_path_parts(url), _find_values(url)
+            parts, values = _find_doubtful_parts(url, public), _find_values(url) - public
             lowercase = set(map(str.lower, parts))
             found = {*(lowercase - names), *values, *_RANDOM.findall(" ".join(lowercase | values))}
             secrets |= found
@@ -70,7 +71,11 @@ class SecretFilter:
         self._words = {word for word in secrets if _SLUG.fullmatch(word)}
         self._page_words = self._words & page_secrets
         self._tokens = (secrets - self._words) | set(filter(_RANDOM.search, secrets))
-        self.home_url = self.filter_url(site_url) if is_public_url(site_url) else ""
+        is_home_known = not _find_doubtful_parts(site_url, public) | (
+            _find_values(site_url) - public
+        )
+        is_home_public = is_home_known or is_public_url(site_url)
+        self.home_url = self.filter_url(site_url) if is_home_public else ""
         """Where a post leads whose own link has a secret."""
 
     def filter_link(self, url: str) -> str:
@@ -111,6 +116,14 @@ def _is_token(value: str) -> bool:
 
 def _find_site_host(url: str) -> str:
     return host_of(url).removeprefix("www.")
+
+
+def _find_doubtful_parts(url: str, public: set[str]) -> set[str]:
+    """Return the parts of a path that could be secret, given `Feed.public_parts`."""
+    host = _find_site_host(url)
+    if "." in host and host in public:  # An internal host's name can be one of the words.
+        return set()
+    return {part for part in _find_path_parts(url) if part.lower() not in public}
 
 
 def _find_path_parts(url: str) -> set[str]:
