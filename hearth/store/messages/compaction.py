@@ -9,7 +9,6 @@ import shutil
 import sys
 import threading
 from collections.abc import Callable
-from functools import partial
 from pathlib import Path
 
 import lmdb
@@ -40,7 +39,7 @@ async def compact(
     A process copies all rows, then the rows that have changed meanwhile. Raises `StorageFullError`,
     `StorageOpenError`, OSError, lmdb.Error.
     """
-    loop, old = asyncio.get_running_loop(), writer.tables
+    old = writer.tables
     with old.env.begin() as txn:
         first_row = journal.last_row(txn, old.journal)
 
@@ -51,7 +50,7 @@ async def compact(
             untracked = set(rewrite.table_names(old.env)) - old.by_name().keys()
             rewrite.copy_tables(old.env, env, untracked)
             _require_complete(old.env, env)
-        _switch(writer, partial(loop.call_soon_threadsafe, on_switch), old.damaged)
+        _switch(writer, on_switch, old.damaged)
         writer.tombstones.add_compaction(first_row)
         return 0
 
@@ -76,7 +75,7 @@ async def salvage(
 
     The old file is kept in `originals`. `min_row` is the furthest cursor of a consumer.
     """
-    loop, old = asyncio.get_running_loop(), writer.tables
+    old = writer.tables
     arguments = os.getpid(), old.path, originals, old.map_size_bytes, min_row
     command = [sys.executable, "-m", containment.__name__, *map(str, arguments)]
     canceled = threading.Event()
@@ -88,7 +87,7 @@ async def salvage(
             _, failure = child_process.run(command, must_stop=canceled.is_set)
             if failure is not None:
                 raise StorageOpenError(failure)
-            _switch(writer, partial(loop.call_soon_threadsafe, on_switch), set())
+            _switch(writer, on_switch, set())
             writer.resume_tombstones()
         finally:
             swap.remove_stage(old.path)
@@ -115,7 +114,7 @@ def _switch(
         new.env.close()
         raise
     writer.use_tables(new)
-    on_switch(new)
+    writer.mailbox.post(on_switch, new)
     swap.flush_swap(old.path)
 
 

@@ -126,7 +126,8 @@ class LogWriter:
         self.last_full_error: StorageFullError | None = None
         """Set after a write ran out of space, until a new message succeeds."""
         self._run_housekeeping()
-        self._mailbox = LoopMailbox()
+        self.mailbox = LoopMailbox()
+        """The thread's only way to the event loop. A second one would reorder its reports."""
         self._thread = threading.Thread(target=self._write_loop, name="log-writer", daemon=True)
         self._thread.start()
 
@@ -171,7 +172,7 @@ class LogWriter:
         """Write what is queued, then end the thread."""
         await self.run(self._stop)
         self._thread.join()
-        self._mailbox.close()
+        self.mailbox.close()
 
     def is_alive(self) -> bool:
         """Return whether the thread runs."""
@@ -214,7 +215,7 @@ class LogWriter:
 
     def _write_loop(self) -> None:
         queue = self._queue
-        post = self._mailbox.post
+        post = self.mailbox.post
         next_commit_at = 0.0
         while self._running:
             try:

@@ -3,11 +3,13 @@
 import asyncio
 import random
 import sqlite3
+import threading
 from collections.abc import AsyncIterator
 from contextlib import closing
 from pathlib import Path
 
 import pytest
+import uvloop
 
 from hearth.core.ports.errors import StorageFullError, StorageOpenError
 from hearth.store.messages import compaction, swap
@@ -69,6 +71,35 @@ async def test_changes_during_a_compaction_arrive(tmp_path: Path, monkeypatch: p
     assert await log.page(1, len(ids)) == [expected[id] for id in sorted(expected, reverse=True)]
     assert len(await log.journal(0, 1 << 20)) == len(rig.batches)
     await rig.log.close()
+
+
+def test_a_busy_event_loop_reads_the_new_file_before_it_reports_a_later_message(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+):
+    reached, resumed, written = threading.Event(), threading.Event(), threading.Event()
+    swap_now, seen = swap.swap, []
+
+    def swap_later(path: Path) -> None:
+        reached.set()
+        resumed.wait(30)
+        swap_now(path)
+
+    async def run() -> None:
+        rig = Rig(tmp_path / "log")
+        rig.watch = lambda entry: seen.append(rig.log.get(1, entry.id))
+        running = asyncio.create_task(compact(rig))
+        await asyncio.to_thread(reached.wait, 30)
+        created = rig.create(1, 1, b"new")
+        job = asyncio.create_task(rig.log.between_commits(written.set))
+        await asyncio.sleep(0)
+        resumed.set()
+        written.wait(30)  # Blocks the event loop.
+        await asyncio.gather(running, created, job)
+        await rig.log.close()
+
+    monkeypatch.setattr(swap, "swap", swap_later)
+    uvloop.run(run())  # The server's loop reads pipes before it runs a thread's callbacks.
+    assert seen == [b"new"]
 
 
 async def test_a_full_disk_changes_nothing(disk: Rig):
