@@ -343,7 +343,7 @@ MAX_OVERWRITES = ErrorSpec(
     30060,
     400,
     "Maximum number of channel permission overwrites reached (1000)",
-    "Delete an overwrite of the channel, or use roles instead of members.",
+    "Delete an overwrite, or use roles instead of members. A guild can have 10,000 in all.",
 )
 
 # 40xxx: general errors

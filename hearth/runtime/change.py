@@ -24,6 +24,8 @@ class GuildCall(Struct, frozen=True, kw_only=True):
     audit_entries: Sequence[AuditEntry]
     is_recorded: bool
     """Whether the change already has its rows for undo."""
+    is_restoration: bool
+    """Whether the change brings back what existed before, which may exceed the overwrite limit."""
     group_actions: Callable[[Sequence[Entity]], list[Entity]]
     """Makes the rows for undo of all commits of one request a single action."""
     message_id: object

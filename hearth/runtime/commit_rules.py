@@ -24,6 +24,7 @@ from hearth.runtime.moderation.role_menus import (
 )
 from hearth.runtime.moderation.undo import record_commit
 from hearth.runtime.outbox import Step
+from hearth.runtime.overwrite_limit import limit_overwrites
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.succession import pass_on_automations
 
@@ -118,6 +119,7 @@ async def _recheck_bots(runtime: Runtime, change: Change) -> None:
 
 
 COMMIT_RULES: Sequence[Callable[[Runtime, Change], Awaitable[None]]] = (
+    limit_overwrites,
     # An undo reverts only what the caller did. The other rules then apply to that revert.
     _record_for_undo,
     _protect_moderated_room_fields,

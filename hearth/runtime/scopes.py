@@ -432,6 +432,7 @@ class GuildScope(Scope):
         hide: Sequence[Entity] = (),
         then: Sequence[Step] = (),
         recorded: bool = False,
+        is_restoration: bool = False,
     ) -> None:
         """Commit and publish a change with its audit entries. See `Runtime.commit`.
 
@@ -444,6 +445,7 @@ class GuildScope(Scope):
             shown_reason=self.shown_reason,
             audit_entries=[self.audit_entry(draft) for draft in audit],
             is_recorded=recorded,
+            is_restoration=is_restoration,
             group_actions=self.group_actions,
             message_id=self.params.get("message_id"),
         )

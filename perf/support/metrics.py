@@ -150,7 +150,7 @@ METRICS = {
         TURNS, "one account's most expensive input", "longest event loop stall", "ms"
     ),
     "stalls.community": MetricLabel(
-        TURNS, "its own community, with 50,000 overwrites", "longest event loop stall", "ms"
+        TURNS, "its own community, with the most overwrites", "longest event loop stall", "ms"
     ),
     "stalls.bot_login": MetricLabel(
         TURNS, "a bot logs in to 100,000 members with roles", "longest event loop stall", "ms"

@@ -42,6 +42,7 @@ from hearth.core.permissions import ALL_PERMISSIONS, DEFAULT_PERMISSIONS, P
 from hearth.core.rate_limits import Rate
 from hearth.core.validation import FormProblem
 from hearth.core.voice.voice_rooms import is_lobby
+from hearth.runtime.overwrite_limit import require_room_for_overwrites
 from hearth.runtime.refetch import refetch
 from hearth.runtime.scopes import AuditDraft, GuildScope, UserScope
 
@@ -168,6 +169,7 @@ async def save_new_guild(
     guild_id = runtime.make_id()
     roles, role_ids = _new_roles(scope, guild_id, body)
     channels, channel_ids = _new_channels(scope, guild_id, body, role_ids)
+    require_room_for_overwrites(before=(), after=channels)
     channel_refs = {name: getattr(body, name) for name in ("afk_channel_id", "system_channel_id")}
     values: dict[str, Any] = {
         name: channel_ids.get(id, id) for name, id in channel_refs.items() if id is not None

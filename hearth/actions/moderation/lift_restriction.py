@@ -126,6 +126,7 @@ async def _readmit(scope: GuildScope, restriction: KeptRestriction) -> bool:
             audit=audit,
             events=[*events, *extra.events],
             recorded=True,
+            is_restoration=True,
         )
     if returns:
         await rejoin_threads(scope, {user_id: removal.thread_ids})

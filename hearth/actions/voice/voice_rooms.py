@@ -8,6 +8,7 @@ from msgspec.structs import replace
 from hearth.actions.messages.automod import screen_texts
 from hearth.actions.messages.settings_cleanup import start_settings_cleanup
 from hearth.core.errors import (
+    MAX_OVERWRITES,
     MAX_VOICE_ROOMS,
     UNAUTHORIZED,
     WRONG_CHANNEL_TYPE,
@@ -99,7 +100,7 @@ async def open_own_channel(scope: GuildScope, lobby: Channel, member: Member) ->
         await save_planned_channel(scope, channel)
     except ApiError as exc:
         reason = {403: "permission", 429: "rate"}.get(exc.error.status, "unavailable")
-        if exc.error is MAX_VOICE_ROOMS:
+        if exc.error in (MAX_VOICE_ROOMS, MAX_OVERWRITES):
             reason = "rooms"
         exc.extra = {**exc.extra, "join_refusal": reason}
         raise

@@ -93,6 +93,9 @@ MAX_GUILD_CHANNELS, MAX_CHANNELS_PER_CATEGORY = 500, 50
 MAX_CHANNEL_OVERWRITES = 1000
 """Maximum permission overwrites per channel."""
 
+MAX_GUILD_OVERWRITES = 10_000
+"""The same for all channels of a guild, because a commit or a login can read them in one step."""
+
 
 class OverwriteType(IntEnum):
     """Whether a permission overwrite is for a role or for a member."""

@@ -13,7 +13,7 @@ import aiohttp
 from msgspec.json import encode
 
 from hearth.actions.all import MODULES
-from hearth.core.guilds.channels import MAX_GUILD_CHANNELS
+from hearth.core.guilds.channels import MAX_GUILD_CHANNELS, MAX_GUILD_OVERWRITES
 from hearth.core.json_limits import MAX_ITEMS
 from hearth.core.operations import OPERATIONS
 from hearth.net.rest.bodies import MAX_PARTS
@@ -46,8 +46,6 @@ MARKDOWN = {
 
 FULL = "full community: "
 """The start of those cases' names."""
-
-MAX_OVERWRITES_PER_REQUEST = 100
 
 _RULES_PATH = "/guilds/{guild_id}/auto-moderation/rules"
 
@@ -213,7 +211,7 @@ async def _full_community(account: Account) -> AsyncIterator[Case]:
     rng = random.Random(1)
 
     def make_channel() -> dict[str, Any]:
-        chosen = rng.sample(roles, MAX_OVERWRITES_PER_REQUEST)
+        chosen = rng.sample(roles, MAX_GUILD_OVERWRITES // MAX_GUILD_CHANNELS)
         overwrites = [{"id": role["id"], rng.choice(("allow", "deny")): "1024"} for role in chosen]
         return {"name": "a", "topic": "a" * 1024, "permission_overwrites": overwrites}
 

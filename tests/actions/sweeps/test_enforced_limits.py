@@ -50,10 +50,11 @@ def find_sites() -> set[str]:
 def set_limit(patch: pytest.MonkeyPatch, site: str, value: int) -> None:
     """Change a constant in every module that has imported it."""
     module, _, name = site.split()
-    old = getattr(importlib.import_module(f"hearth.actions.{module}"), name)
+    package = "hearth." if module.startswith("runtime.") else "hearth.actions."
+    old = getattr(importlib.import_module(package + module), name)
     new = dict.fromkeys(old, value) if isinstance(old, dict) else value
     for key, other in list(sys.modules.items()):
-        if key.startswith("hearth.actions.") and vars(other).get(name) is old:
+        if key.startswith(package) and vars(other).get(name) is old:
             patch.setattr(other, name, new)
 
 

@@ -68,6 +68,7 @@ FOLLOW = R(
 )
 UNDO = R("undo_moderator_actions", {"user_id": "{user}"}, by="owner")
 OWNERS_OVERWRITES = R("update_channel", OVERWRITES, by="owner")
+GUILD_OVERWRITES = "runtime.overwrite_limit require_room_for_overwrites MAX_GUILD_OVERWRITES"
 THREAD_MEMBERS = R("list_thread_members", query={"with_member": "false"}, channel_id="{thread}")
 ADD_TO_THREAD = R("add_thread_member", channel_id="{thread}")
 MENTION = {"content": "<@{member}> <@{owner}>"}
@@ -105,6 +106,8 @@ LIMITS = [
         ),
     ),
     Limit("guilds.channels _validate_overwrites MAX_CHANNEL_OVERWRITES", 2, OWNERS_OVERWRITES),
+    Limit(GUILD_OVERWRITES, 2, OWNERS_OVERWRITES),
+    Limit(GUILD_OVERWRITES, 2, R("create_guild_channel", OVERWRITES, by="owner")),
     Limit("guilds.roles create_guild_role MAX_GUILD_ROLES", 3, R("create_guild_role")),
     Limit(
         "guilds.roles _prepare_icon MAX_ICON_BYTES",

@@ -104,6 +104,7 @@ async def _commit_overwrites(scope: GuildScope, changed: list[tuple[Channel, Cha
             save=[updated for _, updated in changed],
             audit=[entry for pair in changed for entry in overwrite_audits(scope, *pair)],
             events=[ChannelUpdate(updated) for _, updated in changed],
+            is_restoration=True,
         )
 
 

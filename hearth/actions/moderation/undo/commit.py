@@ -170,6 +170,7 @@ class UndoCommit(Struct):
                 audit=self.audit,
                 events=[*self.events, *extra.events],
                 recorded=True,
+                is_restoration=True,
             )
             for thread in threads:
                 with suppress(ApiError):  # The disk is full. The thread works without the flag.

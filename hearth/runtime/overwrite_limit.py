@@ -1,0 +1,36 @@
+"""Limits the permission overwrites of all channels of a guild together."""
+
+from collections.abc import Iterable
+
+from hearth.core.errors import MAX_OVERWRITES, ApiError
+from hearth.core.guilds.channels import MAX_GUILD_OVERWRITES, Channel
+from hearth.core.voice.voice_rooms import derive_voice_rooms
+from hearth.runtime.change import Change
+from hearth.runtime.runtime import Runtime
+
+
+def require_room_for_overwrites(before: Iterable[Channel], after: Iterable[Channel]) -> None:
+    """Raise 30060 if a guild's overwrites grow past the limit. One above it keeps what it has."""
+    count = _count(after)
+    if count > MAX_GUILD_OVERWRITES and count > _count(before):
+        text = f"Maximum number of permission overwrites per guild reached ({MAX_GUILD_OVERWRITES})"
+        raise ApiError(MAX_OVERWRITES, {"message": text})
+
+
+async def limit_overwrites(runtime: Runtime, change: Change) -> None:
+    """Apply the limit to a call that saves channels.
+
+    Changes to members and roles always pass, although a locked voice room can grow with them.
+    """
+    call = change.call
+    if call is None or call.is_restoration:
+        return
+    saved = [each for each in change.save if type(each) is Channel and not each.is_thread]
+    if saved:
+        rooms = derive_voice_rooms(call.before, change.save, change.removed)
+        after = {**call.before.channels, **{channel.id: channel for channel in (*saved, *rooms)}}
+        require_room_for_overwrites(call.before.channels.values(), after.values())
+
+
+def _count(channels: Iterable[Channel]) -> int:
+    return sum(len(channel.overwrites) for channel in channels)
