@@ -294,6 +294,7 @@ async def _dispatch_in_leader(call: _Call, read: RequestReader | None) -> Operat
             early_scope = _authorize(call, aggregate)
             if isinstance(early_scope, GuildScope):
                 await enforce_sanctions(early_scope, operation, call.content.body)
+            early_scope.uploads = call.content.uploads
             async with operation.before_lock(early_scope, call.content.body):
                 value = await _run_locked(call, await _reload(call, thread_id), scope)
         elif operation.commits and call.aggregate_id:

@@ -4,7 +4,9 @@ Text that a rule can't finish checking is refused. Only a rule that doesn't comp
 reported to the moderators: no member can cause that, and it would silence everybody.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import AsyncGenerator, Callable, Sequence
+from contextlib import asynccontextmanager, suppress
+from contextvars import ContextVar
 from functools import partial
 
 from msgspec.structs import replace
@@ -32,12 +34,34 @@ from hearth.core.moderation.automod.rules import (
 )
 from hearth.core.moderation.automod.spam import AutomodPost, find_invite_codes
 from hearth.core.moderation.automod.submission import Submission
-from hearth.core.text.message_parts import message_parts
+from hearth.core.text.message_parts import TextPart, message_parts
 from hearth.runtime.scopes import ChannelScope, GuildScope
 from hearth.runtime.state.automod import automod_threads, match_in_thread
 
 MAX_INLINE_PARSE_LENGTH = 8000
 """Longer messages are parsed in a thread. Embed URLs alone can total 120,000 characters."""
+
+_Outcomes = dict[tuple[KeywordMatcher, tuple[TextPart, ...]], AutomodMatch | Exception | None]
+
+_matched_early = ContextVar[_Outcomes]("matched_early")
+
+
+@asynccontextmanager
+async def matching_early(scope: ChannelScope, draft: Message) -> AsyncGenerator[None]:
+    """Do a message's slow matches now, so that the block can screen it under the guild's lock.
+
+    This only remembers outcomes. If a rule or the text changes meanwhile, it is matched again.
+    """
+    outcomes: _Outcomes = {}
+    token = _matched_early.set(outcomes)
+    try:
+        with suppress(BudgetExceededError):
+            submission = Submission(message_parts(draft))
+            await _find_violations(scope, scope.channel, submission, edit=False, words_only=True)
+        yield
+    finally:
+        _matched_early.reset(token)
+        outcomes.clear()  # Tasks that the block has started keep a copy of the context.
 
 
 async def screen_message(
@@ -111,7 +135,12 @@ async def _screen(
 
 
 async def _find_violations(
-    scope: GuildScope, channel: Channel | None, submission: Submission, *, edit: bool
+    scope: GuildScope,
+    channel: Channel | None,
+    submission: Submission,
+    *,
+    edit: bool,
+    words_only: bool = False,
 ) -> list[Violation]:
     member = scope.member
     if not submission.parts or member is None or scope.caller.kind != "user":
@@ -127,7 +156,7 @@ async def _find_violations(
         match = None
         if rule.trigger_type in KEYWORD_TRIGGERS:
             match = await _find_words(scope, rule, submission, inline_budget, applies)
-        elif applies():
+        elif not words_only and applies():
             match = await _find_spam(scope, channel, member, rule, submission, edit=edit)
         if match is not None:
             violations.append(Violation(rule, match, submission.text))
@@ -179,9 +208,23 @@ async def _find_words(
     try:
         match = matcher.find(submission, inline_budget)
     except BudgetExceededError:
-        return await match_in_thread(partial(matcher.find, submission)) if applies() else None
+        return await _match_once(matcher, submission) if applies() else None
     # Check exemptions last, because almost no text matches.
     return match if match is not None and applies() else None
+
+
+async def _match_once(matcher: KeywordMatcher, submission: Submission) -> AutomodMatch | None:
+    """Match in a thread, unless `matching_early` has done so."""
+    outcomes, key = _matched_early.get({}), (matcher, tuple(submission.parts))
+    if key not in outcomes:
+        try:
+            outcomes[key] = await match_in_thread(partial(matcher.find, submission))
+        except BudgetExceededError as error:
+            outcomes[key] = error
+    outcome = outcomes[key]
+    if isinstance(outcome, Exception):
+        raise outcome
+    return outcome
 
 
 async def _load_matcher(scope: GuildScope, rule: AutomodRule) -> KeywordMatcher | None:

@@ -11,6 +11,8 @@ not outlast a rejected request registers its inverse in `scope.rollback`.
 """
 
 from collections.abc import Mapping
+from copy import deepcopy
+from typing import Any
 
 from msgspec import UnsetType
 from msgspec.structs import replace
@@ -230,6 +232,33 @@ async def compose_first_message(
     return message
 
 
+async def draft_first_message(scope: ChannelScope, body: MessageCreateForm) -> Message:
+    """Return what automod will check in `compose_first_message`. This changes nothing."""
+    body = deepcopy(body)
+    _validate_content(scope, body, ())
+    await localize_media(scope, body)
+    return _draft(
+        scope,
+        body,
+        await with_usable_emojis(scope, strip_content(body.content)),
+        attachments=(await prepare_attachments(scope, body)).files,
+        stickers=await resolve_stickers(scope, body.sticker_ids) if body.sticker_ids else (),
+        poll=await compose_poll(scope, body.poll) if body.poll else None,
+    )
+
+
+def _draft(scope: ChannelScope, body: MessageCreateForm, content: str, **fields: Any) -> Message:
+    return Message(
+        id=0,
+        channel_id=scope.channel.id,
+        author_id=scope.caller.user_id,
+        type=MessageType.DEFAULT,
+        content=content,
+        embeds=embeds_json(body.embeds or ()),
+        **fields,
+    )
+
+
 async def _compose(
     scope: ChannelScope,
     body: MessageCreateForm,
@@ -269,16 +298,8 @@ async def _compose(
 
     # Automod checks a draft, so that a blocked message does not consume its uploads.
     if scope.snapshot.automod_rules:
-        draft = Message(
-            id=0,
-            channel_id=scope.channel.id,
-            author_id=scope.caller.user_id,
-            type=MessageType.DEFAULT,
-            content=content,
-            embeds=embeds_json(body.embeds or ()),
-            attachments=prepared.files,
-            stickers=stickers,
-            poll=poll,
+        draft = _draft(
+            scope, body, content, attachments=prepared.files, stickers=stickers, poll=poll
         )
         await screen_message(scope, draft)
 

@@ -5,6 +5,8 @@ import threading
 
 import pytest
 
+from hearth.actions.messages import automod
+from hearth.actions.messages.files import assets
 from hearth.actions.messages.files.assets import IMAGE_BODY_BYTES
 from hearth.core.errors import ApiError
 from hearth.core.operations import OPERATIONS
@@ -13,9 +15,11 @@ from hearth.runtime.state.automod import match_in_thread, slow_automod_thread
 from hearth.runtime.state.exports import ExportState
 from hearth.store.search.fts import FtsIndex
 from hearth.util.fair_queue import on_behalf_of
-from tests.support.actions.app import ANN, BOB, CAT, GUILD
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, TEXT
+from tests.support.actions.automod import rule
+from tests.support.actions.voice_states import channel
 from tests.support.harness import wait_until
-from tests.support.samples.images import data_uri, still
+from tests.support.samples.images import data_uri, noise, still
 
 TIMEOUT_S = 10
 
@@ -54,6 +58,49 @@ async def test_a_slow_avatar_does_not_delay_a_kick(app, monkeypatch):
     may_finish.set()
     with pytest.raises(ApiError):
         await change
+
+
+async def test_an_oversized_image_is_refused_without_a_turn(app):
+    body = {"name": "a", "icon": data_uri(noise(400, 400))}
+    with on_behalf_of(ANN):
+        async with assets._decodings.turn():
+            with pytest.raises(ApiError, match="50035"):
+                await asyncio.wait_for(
+                    app.call("create_guild_role", ANN, body, guild_id=GUILD), TIMEOUT_S
+                )
+
+
+async def test_a_webhooks_avatar_is_resized_before_the_lock(app, monkeypatch):
+    leader, was_locked = app.leader_of(GUILD), []
+    aggregate, process = await leader.load_aggregate(GUILD), leader.images._process_blob
+
+    async def watch(*arguments, **options):
+        was_locked.append(aggregate.call_state.lock.locked())
+        return await process(*arguments, **options)
+
+    monkeypatch.setattr(leader.images, "_process_blob", watch)
+    body = {"name": "a", "avatar": data_uri(noise(200, 200))}
+    assert (await app.call("create_webhook", ANN, body, channel_id=TEXT))["avatar"]
+    assert was_locked == [False]
+
+
+async def test_a_forum_post_is_matched_before_the_lock(app, monkeypatch):
+    forum = await channel(app, type=15)
+    await rule(app)
+    aggregate, was_locked = await app.leader_of(GUILD).load_aggregate(GUILD), []
+
+    async def watch(match):
+        was_locked.append(aggregate.call_state.lock.locked())
+        return await match_in_thread(match)
+
+    monkeypatch.setattr(automod, "match_in_thread", watch)
+    monkeypatch.setattr(automod, "MAX_INLINE_STEPS", 1000)  # Enough for the title.
+    body = {"name": "a", "message": {"content": "dog " * 300}}
+    await app.call("create_thread", BOB, body, channel_id=forum)
+    body = {"name": "a", "message": {"content": "dog " * 300 + "cat"}}
+    with pytest.raises(ApiError, match="200000"):
+        await app.call("create_thread", BOB, body, channel_id=forum)
+    assert was_locked == [False, False]
 
 
 async def test_a_backlog_of_changes_delays_another_member_by_two(app):

@@ -56,9 +56,7 @@ async def store_blob(runtime: Runtime, data: bytes) -> Blob:
 
 def decode_image(field: str, data_uri: str, max_bytes: int) -> bytes:
     """Return the image file in a data URI; reject other data, naming `field`."""
-    if data_uri_size(data_uri) > max_bytes:
-        text = f"File cannot be larger than {max_bytes / 1024:.1f} kb."
-        raise invalid_form(((field,), "BINARY_TYPE_MAX_SIZE", text))
+    _check_size(field, data_uri, max_bytes)
     data = parse_data_uri(data_uri)
     if data is None or sniff_image_type(data) is None:
         text = "Expected a data URI of a PNG, JPEG, GIF, WebP, AVIF or HEIC image."
@@ -66,12 +64,19 @@ def decode_image(field: str, data_uri: str, max_bytes: int) -> bytes:
     return data
 
 
+def _check_size(field: str, data_uri: str, max_bytes: int) -> None:
+    if data_uri_size(data_uri) > max_bytes:
+        text = f"File cannot be larger than {max_bytes / 1024:.1f} kb."
+        raise invalid_form(((field,), "BINARY_TYPE_MAX_SIZE", text))
+
+
 async def store_image(
     runtime: Runtime, field: str, data_uri: str, max_bytes: int = MAX_ASSET_BYTES, *, sender_id: int
 ) -> tuple[Blob, MediaInfo]:
     """Store the image of a data URI without its metadata; reject other data, naming `field`."""
+    _check_size(field, data_uri, max_bytes)  # Before any wait, because the caller may hold a lock.
     stored = _stored_early.get({}).get(field)
-    if stored is not None and data_uri_size(data_uri) <= max_bytes:
+    if stored is not None:
         if isinstance(stored, ApiError):
             raise stored
         return stored
