@@ -34,8 +34,9 @@ from hearth.core.moderation.automod.rules import (
 )
 from hearth.core.moderation.automod.spam import AutomodPost, find_invite_codes
 from hearth.core.moderation.automod.submission import Submission
+from hearth.core.permissions import P
 from hearth.core.text.message_parts import TextPart, message_parts
-from hearth.runtime.scopes import ChannelScope, GuildScope
+from hearth.runtime.scopes import ChannelScope, GuildScope, MessageScope
 from hearth.runtime.state.automod import automod_threads, match_in_thread
 
 MAX_INLINE_PARSE_LENGTH = 8000
@@ -76,6 +77,16 @@ async def screen_message(
     scope.automod_matches = await _screen(
         scope, scope.channel, submission, MESSAGE_BLOCKED, edit=bool(before)
     )
+    if isinstance(scope, MessageScope) and scope.version != scope.aggregate.version:
+        _reauthorize(scope)
+
+
+def _reauthorize(scope: MessageScope) -> None:
+    """Raise if the author was banned or silenced meanwhile. A slow match can wait for minutes."""
+    params = {"channel_id": scope.channel.id}
+    current = MessageScope(scope.runtime, scope.aggregate, scope.caller, params)
+    current.authorize()
+    current.require(scope.permissions & P.SEND_MESSAGES)
 
 
 async def screen_title(scope: ChannelScope, thread: Channel) -> None:

@@ -10,6 +10,7 @@ from hearth.actions.messages.files import assets
 from hearth.actions.messages.files.assets import IMAGE_BODY_BYTES
 from hearth.core.errors import ApiError
 from hearth.core.operations import OPERATIONS
+from hearth.core.serialization import timestamp
 from hearth.runtime.scopes import GuildScope
 from hearth.runtime.state.automod import match_in_thread, slow_automod_thread
 from hearth.runtime.state.exports import ExportState
@@ -101,6 +102,22 @@ async def test_a_forum_post_is_matched_before_the_lock(app, monkeypatch):
     with pytest.raises(ApiError, match="200000"):
         await app.call("create_thread", BOB, body, channel_id=forum)
     assert was_locked == [False, False]
+
+
+@pytest.mark.parametrize("sanction", ["ban_user_from_guild", "update_guild_member"])
+async def test_a_sanction_during_a_slow_match_stops_the_message(app, monkeypatch, sanction):
+    await rule(app)
+    timeout = {"communication_disabled_until": timestamp(app.leader.wall_ms() + 60_000)}
+
+    async def match_after_sanction(match):
+        await app.call(sanction, ANN, timeout, guild_id=GUILD, user_id=BOB)
+        return await match_in_thread(match)
+
+    monkeypatch.setattr(automod, "match_in_thread", match_after_sanction)
+    monkeypatch.setattr(automod, "MAX_INLINE_STEPS", 0)
+    with pytest.raises(ApiError, match=r"50001|50013"):
+        await app.call("create_message", BOB, {"content": "dog"}, channel_id=TEXT)
+    assert await app.call("list_messages", ANN, channel_id=TEXT) == []
 
 
 async def test_a_backlog_of_changes_delays_another_member_by_two(app):
