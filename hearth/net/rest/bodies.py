@@ -1,7 +1,7 @@
 """Reads a request's body: JSON, a urlencoded form, or multipart with `payload_json` and files."""
 
 from collections.abc import AsyncIterator, Callable
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import Any
 from urllib.parse import parse_qsl
 
@@ -26,7 +26,7 @@ from hearth.net.rest.urlencoded import parse_form
 from hearth.runtime.dispatch import PermissionCheck
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildScope
-from hearth.util.fair_queue import share_loop
+from hearth.util.fair_queue import compute_threads, share_loop
 
 CONTENT_TYPE_INVALID = "CONTENT_TYPE_INVALID"
 
@@ -35,6 +35,9 @@ MAX_PARTS = 100
 
 MAX_CACHED_QUERY_LENGTH = 64
 """Longer query strings are not cached. Only frozen forms are cached at all."""
+
+MAX_INLINE_BODY_BYTES = 1 << 17
+"""Larger bodies are decoded in a thread, which the event loop can interrupt between steps."""
 
 Uploads = tuple[Upload, ...]
 
@@ -60,7 +63,8 @@ async def read_body(
     form, max_bytes = operation.body, operation.body_bytes
     content_type = JSON if request.headers.get(CONTENT_TYPE) == JSON else request.content_type
     if operation.body_is_list:
-        return decode(form, await _read_all(request, max_bytes) or b"[]"), ()
+        raw = await _read_all(request, max_bytes) or b"[]"
+        return await _decode_in_turn(len(raw), partial(decode, form, raw)), ()
     if content_type == "multipart/form-data":
         return await _read_multipart(runtime, sender, request, operation, check, decode)
     raw = await _read_all(request, max_bytes)
@@ -70,7 +74,7 @@ async def read_body(
         return form(raw), ()
     # Webhook scripts often send JSON with the wrong content type, such as curl's default.
     if content_type == JSON or (operation.scope.token_in_path and raw.lstrip().startswith(b"{")):
-        return decode(form, raw), ()
+        return await _decode_in_turn(len(raw), partial(decode, form, raw)), ()
     if content_type == "application/x-www-form-urlencoded":
         if len(raw) <= MAX_TEXT_BYTES and not _is_utf8(raw):
             raise _content_type_error("form is not UTF-8")
@@ -90,6 +94,10 @@ def read_query(request: web.BaseRequest, operation: Operation) -> Any:
 @lru_cache(256)
 def _decode_query_cached(form: type[Struct], text: str) -> Struct:
     return decode_query(form, MultiDict(parse_qsl(text, keep_blank_values=True)))
+
+
+async def _decode_in_turn(size: int, decode: Callable[[], Any]) -> Any:
+    return decode() if size <= MAX_INLINE_BODY_BYTES else await compute_threads.run(decode)
 
 
 async def _read_all(request: web.BaseRequest, max_bytes: int) -> bytes:
@@ -136,7 +144,8 @@ async def _read_multipart(
         # aiohttp raises these for incomplete parts, and for unknown charsets and encodings.
         raise _content_type_error("multipart body is malformed") from None
     await share_loop()
-    return _from_fields(operation, fields, decode), files
+    size = sum(map(len, fields.values()))
+    return await _decode_in_turn(size, partial(_from_fields, operation, fields, decode)), files
 
 
 def _from_fields(operation: Operation, fields: MultiDict[bytes], decode: Decoder) -> Struct:

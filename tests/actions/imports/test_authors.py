@@ -184,7 +184,9 @@ async def test_members_cannot_steer_the_authors_of_others(app: AppHarness, step:
 async def test_old_rights_follow_the_hierarchy(
     app: AppHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("hearth.runtime.overwrite_limit.MAX_GUILD_OVERWRITES", 0)  # It exempts them.
+    monkeypatch.setattr(
+        "hearth.runtime.overwrite_limit.MAX_GUILD_OVERWRITES", 0
+    )  # It exempts them.
     old = await ImportedGuild.open(app)
     admins = Role(id=2050, guild_id=GUILD, name="admins", position=6, permissions=P.ADMINISTRATOR)
     aggregate = await app.leader.load_aggregate(GUILD)
