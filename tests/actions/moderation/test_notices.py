@@ -63,6 +63,14 @@ async def test_a_timeout_and_its_end_are_told_with_their_reasons(app: AppHarness
     assert await notices(app, ANN) == await notices(app, CAT) == []
 
 
+@pytest.mark.parametrize("action", ["timeout", "kick"])
+async def test_a_bulk_action_notifies_each_member(app: AppHarness, action: str) -> None:
+    body = {"action": action, "user_ids": [BOB, CAT], "duration_seconds": 600}
+    await app.call("act_on_guild_members", ANN, body, reason="Raid", guild_id=GUILD, **SHOWN)
+    for user_id in BOB, CAT:
+        assert await fields(app, "kind", "reason", who=user_id) == [(action, "Raid")]
+
+
 async def test_clearing_an_expired_timeout_is_no_news(app: AppHarness) -> None:
     await time_out(app, ANN, 60, "Insults")
     app.clock.seconds += 61

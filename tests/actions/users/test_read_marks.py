@@ -210,13 +210,13 @@ async def test_archived_threads_are_read_in_one_query(
     assert read.await_count == 1
 
 
+@pytest.mark.parametrize("app", [1], indirect=True)  # A cluster asks the leader for each channel.
 async def test_previews_read_their_archived_threads_in_one_query(
     app: AppHarness, monkeypatch: pytest.MonkeyPatch
 ):
     thread_ids = await start_unloaded_threads(app)
     read = AsyncMock(wraps=app.leader.metadata.threads)
     monkeypatch.setattr(app.leader.metadata, "threads", read)
-    app.entry = app.leader
     body = {"channels": [{"channel_id": id} for id in thread_ids]}
     await app.call("list_message_previews", CAT, body)
     assert read.await_count == 1
