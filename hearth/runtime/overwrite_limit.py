@@ -8,12 +8,18 @@ from hearth.core.voice.voice_rooms import derive_voice_rooms
 from hearth.runtime.change import Change
 from hearth.runtime.runtime import Runtime
 
+RESTORATION_FACTOR = 2
+"""Undo can exceed the limit, but not without end, or an owner could delete, refill and undo."""
 
-def require_room_for_overwrites(before: Iterable[Channel], after: Iterable[Channel]) -> None:
+
+def require_room_for_overwrites(
+    before: Iterable[Channel], after: Iterable[Channel], *, is_restoration: bool = False
+) -> None:
     """Raise 30060 if a guild's overwrites grow past the limit. One above it keeps what it has."""
+    limit = MAX_GUILD_OVERWRITES * (RESTORATION_FACTOR if is_restoration else 1)
     count = _count(after)
-    if count > MAX_GUILD_OVERWRITES and count > _count(before):
-        text = f"Maximum number of permission overwrites per guild reached ({MAX_GUILD_OVERWRITES})"
+    if count > limit and count > _count(before):
+        text = f"Maximum number of permission overwrites per guild reached ({limit})"
         raise ApiError(MAX_OVERWRITES, {"message": text})
 
 
@@ -23,13 +29,17 @@ async def limit_overwrites(runtime: Runtime, change: Change) -> None:
     Changes to members and roles always pass, although a locked voice room can grow with them.
     """
     call = change.call
-    if call is None or call.is_restoration:
+    if call is None:
         return
     saved = [each for each in change.save if type(each) is Channel and not each.is_thread]
     if saved:
         rooms = derive_voice_rooms(call.before, change.save, change.removed)
         after = {**call.before.channels, **{channel.id: channel for channel in (*saved, *rooms)}}
-        require_room_for_overwrites(call.before.channels.values(), after.values())
+        require_room_for_overwrites(
+            before=call.before.channels.values(),
+            after=after.values(),
+            is_restoration=call.is_restoration,
+        )
 
 
 def _count(channels: Iterable[Channel]) -> int:

@@ -1,6 +1,7 @@
 """The limit on the permission overwrites of all channels together."""
 
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 
 import pytest
 
@@ -72,10 +73,11 @@ async def test_a_new_guild_has_the_limit(app: AppHarness, monkeypatch: pytest.Mo
 
 
 async def test_a_guild_above_the_limit_can_edit_remove_and_undo(
-    app: AppHarness, leave_room: SetLimit
+    app: AppHarness, leave_room: SetLimit, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     id = await channel(app, permission_overwrites=[SILENCE])
     await put(app, id, BOB)
+    await channel(app, permission_overwrites=[SILENCE])
     await leave_room(-2)
     await assert_refused(app, put(app, id, CAT))
     await put(app, id, BOB, deny=P.CONNECT)
@@ -84,5 +86,11 @@ async def test_a_guild_above_the_limit_can_edit_remove_and_undo(
     await app.call("delete_channel", ANN, channel_id=id)
     log = await app.call("list_guild_audit_log_entries", ANN, guild_id=GUILD)
     body = {"action_ids": [log["audit_log_entries"][0]["id"]]}
+    # Undo has a limit too.
+    with monkeypatch.context() as patch:
+        patch.setattr(overwrite_limit, "RESTORATION_FACTOR", 1)
+        with suppress(ApiError):
+            await app.call("undo_moderator_actions", ANN, body, guild_id=GUILD)
+        assert id not in (await app.snapshot()).channels
     await app.call("undo_moderator_actions", ANN, body, guild_id=GUILD)
     assert [each.id for each in (await app.snapshot()).channels[id].overwrites] == [BOB]
