@@ -2,6 +2,7 @@
 
 For each line on standard input, it prints the longest stall since the previous line as JSON.
 `late_ms` is elapsed time. `stall_ms` is CPU time, which a busy machine doesn't inflate.
+`held_ms` adds the CPU time of other threads, which keep the loop waiting if they hold the GIL.
 
 instrumented_server.py DATA PORT
 """
@@ -29,7 +30,8 @@ class StallMeter:
 
     def __init__(self, tick_s: float) -> None:
         self._tick_s = tick_s
-        self._late_s = self._stall_s = self._gc_started_s = 0.0
+        self._late_s = self._stall_s = self._held_s = self._gc_started_s = 0.0
+        self._process_cpu_s = time.process_time()
         gc.callbacks.append(self._time_collection)
         self._tick(time.perf_counter(), time.thread_time())
 
@@ -38,6 +40,9 @@ class StallMeter:
         cpu_s = time.thread_time()
         self._late_s = max(self._late_s, now - due)
         self._stall_s = max(self._stall_s, cpu_s - previous_cpu_s)
+        process_cpu_s = time.process_time()
+        self._held_s = max(self._held_s, process_cpu_s - self._process_cpu_s)
+        self._process_cpu_s = process_cpu_s
         asyncio.get_running_loop().call_later(self._tick_s, self._tick, now + self._tick_s, cpu_s)
 
     def _time_collection(self, phase: str, _: object) -> None:
@@ -54,9 +59,10 @@ class StallMeter:
         figures = {
             "late_ms": self._late_s * 1000,
             "stall_ms": self._stall_s * 1000,
+            "held_ms": self._held_s * 1000,
             "cpu_ms": (time.process_time() + times.children_user + times.children_system) * 1000,
         }
-        self._late_s = self._stall_s = 0.0
+        self._late_s = self._stall_s = self._held_s = 0.0
         return figures
 
 

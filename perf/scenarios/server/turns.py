@@ -47,9 +47,9 @@ async def _measure_cases(process: Server, token: str, stride: int, words: str) -
             continue
         await run()
         figures = await take_stall(process)
-        stalls[name] = max(figures["stall_ms"], stalls.get(name, 0))
-        if figures["stall_ms"] > MAX_STALL_MS / 2:
-            progress(f"  {name:72} {figures['stall_ms']:4.0f} ms")
+        stalls[name] = max(figures["held_ms"], stalls.get(name, 0))
+        if figures["held_ms"] > MAX_STALL_MS / 2:
+            progress(f"  {name:72} {figures['held_ms']:4.0f} ms")
     await account.client.close()
     return stalls
 
@@ -74,7 +74,7 @@ async def _measure_logins(process: Server, token: str) -> Figures:
         bot = connect(process, token, bot=True)
         await take_stall(process)
         await bot.connect(**options)  # pyright: ignore[reportArgumentType]
-        stalls[name] = (await take_stall(process))["stall_ms"]
+        stalls[name] = (await take_stall(process))["held_ms"]
         progress(f"  a bot's login, {name:57} {stalls[name]:4.0f} ms")
         await bot.close()
     return stalls
