@@ -52,6 +52,8 @@ class RuntimeSettings(Struct, kw_only=True):
     """The `origin`, if the operator has set it. Otherwise, each client links to its own."""
     listening: list[str] = []
     """The URLs at which this process accepts connections."""
+    warnings: tuple[str, ...] = ()
+    """The doubts about the settings that this process logged when it started."""
     data: Path | None = None
     """Data directory for exports; None if the server keeps no files."""
     reserve_bytes: int = 0

@@ -32,6 +32,7 @@ def build_runtime_settings(config: Config, key: bytes) -> RuntimeSettings:
         discovery=config.discovery.enabled,
         public_archive=config.archive.enabled,
         console=config.console.enabled,
+        warnings=config.source.warnings,
         data=config.server.data,
         reserve_bytes=config.storage.reserve_bytes,
         search_bytes=config.storage.search_bytes,

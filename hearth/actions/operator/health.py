@@ -19,6 +19,8 @@ class HealthReport(Struct, frozen=True):
     listening: list[str]
     newest_ms: int
     backup_place: str | None
+    warnings: tuple[str, ...]
+    """The doubts about the settings. A service often has other variables than a shell."""
 
 
 @operation()
@@ -27,5 +29,9 @@ async def report_health(scope: OperatorScope) -> HealthReport:
     runtime = scope.runtime
     destination = None if runtime.backups.schedule is None else runtime.backups.schedule.destination
     return HealthReport(
-        __version__, runtime.settings.listening, created_ms(runtime.ids.last), destination
+        version=__version__,
+        listening=runtime.settings.listening,
+        newest_ms=created_ms(runtime.ids.last),
+        backup_place=destination,
+        warnings=runtime.settings.warnings,
     )

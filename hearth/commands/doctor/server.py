@@ -3,6 +3,7 @@
 import asyncio
 import time
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any, TypeVar
 
 import msgspec
@@ -46,8 +47,16 @@ def check_server(config: Config) -> list[Finding]:
         Finding("secrets", "warning", *problem) for problem in find_permission_problems(config)
     ]
     remedy = "Correct the setting, and restart the server."
-    settings = [Finding("settings", "warning", text, remedy) for text in config.source.warnings]
+    settings = [Finding("settings", "warning", text, remedy) for text in _gather_warnings(config)]
     return [*_check_state(config), *settings, *secrets]
+
+
+def _gather_warnings(config: Config) -> list[str]:
+    """Return the doubts about this command's settings, and about the running server's."""
+    report = None
+    with suppress(ServerQueryError):  # `_check_state` reports it.
+        report = query_server(config, "report_health")
+    return [*dict.fromkeys([*config.source.warnings, *(report or {}).get("warnings", ())])]
 
 
 def _check_state(config: Config) -> list[Finding]:

@@ -89,6 +89,15 @@ async def test_a_running_server_is_examined_without_a_mail(server: Server) -> No
     assert code == (found["memory"][0]["state"] == "trouble"), found
 
 
+def test_the_doctor_names_a_proxy_variable_that_only_the_server_has(tmp_path: Path) -> None:
+    server = Server(tmp_path / "data", HTTPS_PROXY="http://127.0.0.1:9").start()
+    try:
+        _, found = examine(server, HTTPS_PROXY="")
+    finally:
+        server.stop()
+    assert any("outside.proxy" in finding["text"] for finding in found["server"])
+
+
 def test_options_can_stand_before_a_command(server: Server) -> None:
     done = hearth("doctor", "--data", server.data, "--json", "database")
     assert (done.returncode, json.loads(done.stdout)["ok"]) == (0, True)
