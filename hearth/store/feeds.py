@@ -98,7 +98,8 @@ def parse_feed(
         return FeedDocument(problem="too_complex")
     site_url = resolve_link(url, channel.link)
     secrets = SecretFilter([private_url, url] if private_url else [], site_url, public_parts)
-    entries = _EntryBuilder(channel, url, secrets).build_all()
+    builder = _EntryBuilder(channel, url, secrets)
+    entries = builder.build_all()
     dates = [entry.published_ms for entry in entries if entry.published_ms]
     # The majority decides, because a pinned entry at either end would mislead.
     is_oldest_first = sum((a < b) - (a > b) for a, b in pairwise(dates)) > 0
@@ -119,6 +120,7 @@ def parse_feed(
         entries=entries[:MAX_FEED_ENTRIES],
         listed_dates_ms=dates[:MAX_FEED_ENTRIES],
         author_url=resolve_link(url, channel.author_url),
+        has_withheld_links=builder.has_withheld_links,
     )
 
 
@@ -311,6 +313,7 @@ class _EntryBuilder:
         self._channel, self._url, self._secrets = channel, url, secrets
         self._site_url = resolve_link(url, channel.link)
         self._icon_url = resolve_link(url, channel.icon)
+        self.has_withheld_links = False
 
     def build_all(self) -> list[FeedEntry]:
         """Return the entries that show anything, in feed order."""
@@ -343,7 +346,9 @@ class _EntryBuilder:
         has_own_page = page_url.rstrip("/") not in ("", self._site_url.rstrip("/"))
         # A paid episode can have a token of its own.
         link = page_url if has_own_page or secrets.is_private else file_url or page_url
-        return secrets.filter_link(link) or ((page_url or file_url) and secrets.home_url)
+        kept = secrets.filter_link(link)
+        self.has_withheld_links |= bool(link) and not kept
+        return kept or ((page_url or file_url) and secrets.home_url)
 
     def _find_pictures(self, item: _Item) -> Iterator[str]:
         inline = (picture for body in item.bodies for picture in body.find_pictures())

@@ -7,6 +7,7 @@ from typing import Any, NoReturn
 import pytest
 
 from hearth.actions.imports.feeds import export_feeds
+from hearth.actions.webhooks.feeds.manage import FETCH_RATE
 from hearth.core import errors
 from hearth.core.messages.previews.ports import WebResponse
 from hearth.core.permissions import P
@@ -60,12 +61,42 @@ async def update(env: FeedEnv, feed_id: int, who: int = ANN, **body: Any) -> Any
 async def test_the_preview_shows_the_link_that_each_answer_gives(env: FeedEnv) -> None:
     site = env.site
     site.pages["/games/feed"] = rss("<item><title>a</title><link>/games/a</link></item>")
+    site.pages["/"] = "<html>"
     answers = None, True, False
     found = [await preview(env, site.url("/games/feed"), is_public=each) for each in answers]
     assert [each["entry"]["url"] for each in found] == [None, site.url("/games/a"), None]
     assert found[0]["may_be_secret"]
-    assert len(site.log) == 1
+    assert site.log == [("/games/feed", 200), ("/", 200)]
+    site.pages["/"] = rss()
     assert not (await preview(env, site.url("/")))["may_be_secret"]
+
+
+async def test_a_private_feed_links_to_a_section_that_its_home_page_shows(env: FeedEnv) -> None:
+    async def publish(*links: str) -> list[tuple[str, int]]:
+        items = (f"<item><title>{link}</title><link>{link}</link></item>" for link in links)
+        site.pages["/sport/sunshine/feed"] = rss(*items, item("old"))
+        await env.wait()
+        return site.log[1:]
+
+    site = env.site
+    await publish()
+    await env.add(url=site.url("/sport/sunshine/feed"))
+    assert await publish("/sport/1") == [("/", 404)]
+    site.pages["/"] = "<a href='/sport/'>Sport</a>"
+    assert await publish("/sport/2") == [("/", 200)]
+    assert await publish("/sport/3") == []
+    await publish("/sport/sunshine/4")
+    links = [message["embeds"][0].get("url") for message in await env.messages()]
+    assert links == [None, site.url("/sport/2"), site.url("/sport/3"), None]
+
+
+async def test_the_rate_limit_does_not_confirm_a_guessed_url(env: FeedEnv) -> None:
+    feed_id, body = await env.add(), {"url": env.site.url()}
+    for _ in range(FETCH_RATE.limit - 1):
+        await update(env, feed_id, **body)
+    with pytest.raises(errors.ApiError) as raised:
+        await update(env, feed_id, **body)
+    assert raised.value.error.status == 429
 
 
 async def test_only_somebody_who_knows_a_secret_url_can_make_it_public(env: FeedEnv) -> None:

@@ -8,7 +8,12 @@ from importlib.resources import files
 import pytest
 
 from hearth.core.webhooks.feeds.models import FeedDocument
-from hearth.core.webhooks.feeds.privacy import decide_is_public, is_public_url
+from hearth.core.webhooks.feeds.privacy import (
+    decide_is_public,
+    find_home_page,
+    find_shown_parts,
+    is_public_url,
+)
 from hearth.store import migrations
 from hearth.store.feeds import parse_feed
 from tests.support.feed_site import rss
@@ -163,6 +168,23 @@ def test_a_feed_of_an_earlier_release_keeps_its_links_and_its_secret(
     text = rss(f"<item>{link_to(link)}</item>", more="<link>https://c.example/news/</link>")
     (entry,) = parse_feed(text.encode(), "text/xml", url, url, public_parts).entries
     assert entry.url == (link if is_kept else "https://c.example/news/")
+
+
+@pytest.mark.parametrize(
+    ("link", "shown"),
+    [
+        ("/tag/games", "games tag"),
+        ("https://www.a.example/tag/games/2/?a", "games tag"),
+        ("/tag/games-2/", "tag"),
+        ("/games/sunshine/", ""),
+        ("https://b.example/tag/games/", ""),
+        ("//tag/games/", ""),
+    ],
+)
+def test_a_home_page_shows_only_the_directories_that_it_links_to(link: str, shown: str) -> None:
+    url = "https://ann:clay@a.example/tag/games/sunshine/feed?key=kiln"
+    assert find_home_page(url) == "https://a.example/"
+    assert find_shown_parts(url, f'<a href="{link}">'.encode()) == set(shown.split())
 
 
 def test_only_an_answer_makes_a_url_with_room_for_a_secret_public() -> None:

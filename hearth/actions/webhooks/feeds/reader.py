@@ -1,10 +1,11 @@
 """Reads a feed, or finds the feed of a website. Errors never contain the URL."""
 
+import asyncio
 import hashlib
 
 from msgspec.structs import replace
 
-from hearth.actions.webhooks.feeds.downloads import Preview, download
+from hearth.actions.webhooks.feeds.downloads import Download, Preview, download
 from hearth.core.encryption import unseal
 from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.files.image_processor import InvalidImageError
@@ -15,9 +16,13 @@ from hearth.core.webhooks.feeds.candidates import (
     read_webfinger,
 )
 from hearth.core.webhooks.feeds.models import Feed, FeedDocument, FeedError
+from hearth.core.webhooks.feeds.privacy import find_home_page, find_shown_parts
 from hearth.core.webhooks.feeds.sites import explain_missing_feed, is_playlist
 from hearth.core.webhooks.feeds.urls import is_same_feed
 from hearth.runtime.runtime import Runtime
+
+HOME_PAGE_TIMEOUT_S = 5.0
+"""A feed works without its site's home page, so a preview doesn't wait long for that."""
 
 _ABSENT = ("no_feed", "not_found")
 _INCONCLUSIVE = ("busy", "unreachable", "disabled")
@@ -133,6 +138,19 @@ async def _fetch(runtime: Runtime, feed: Feed, url: str, preview: Preview | None
     )
     if after.digest == feed.digest:
         return after, None
+    document = await _parse(runtime, after, url, response, preview)
+    if document.has_withheld_links:
+        known = set(feed.public_parts.split())
+        shown = await _read_home_page(runtime, feed, url, preview)
+        if not shown <= known:
+            after = replace(after, public_parts=" ".join(sorted(known | shown)))
+            document = await _parse(runtime, after, url, response, preview)
+    return after, document
+
+
+async def _parse(
+    runtime: Runtime, feed: Feed, url: str, response: Download, preview: Preview | None
+) -> FeedDocument:
     private_url = "" if feed.is_public else url
     if preview:
         preview.is_parsing = True
@@ -144,4 +162,17 @@ async def _fetch(runtime: Runtime, feed: Feed, url: str, preview: Preview | None
         raise FeedError("too_complex") from None
     if preview:
         preview.is_parsing = False
-    return after, document
+    return document
+
+
+async def _read_home_page(
+    runtime: Runtime, feed: Feed, url: str, preview: Preview | None
+) -> set[str]:
+    """Return the parts of a private URL that its site shows to everybody, such as a section."""
+    unconditional = replace(feed, etag=None, last_modified=None, digest=b"")
+    try:
+        async with asyncio.timeout(HOME_PAGE_TIMEOUT_S):
+            page = await download(runtime, unconditional, find_home_page(url), preview)
+    except (FeedError, TimeoutError):
+        return set()
+    return find_shown_parts(url, page.data) if page else set()

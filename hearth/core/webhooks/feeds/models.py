@@ -113,6 +113,8 @@ class FeedDocument(Struct, kw_only=True):
     """The entries' dates in the feed's own order, which shows at which end a playlist grows."""
     author_url: str = ""
     """A playlist's channel."""
+    has_withheld_links: bool = False
+    """Whether an entry has lost its link because that repeats a part of a private URL."""
 
 
 class FeedObject(Struct, gc=False, kw_only=True):

@@ -5,6 +5,7 @@ A secret can look like any word, so only a manager can say that a URL has none.
 
 import re
 from collections.abc import Collection
+from itertools import islice, takewhile
 from urllib.parse import parse_qsl, unquote, urlsplit
 
 from hearth.core.webhooks.feeds.sites import find_site
@@ -15,6 +16,9 @@ MIN_SECRET_LENGTH = 4
 
 MIN_TOKEN_LENGTH = 7
 """A shorter mix of letters and digits may as well be a format or a version."""
+
+MAX_HOME_PAGE_BYTES, MAX_HOME_PAGE_LINKS = 500_000, 500
+"""How much of a home page is searched for links, which happens on the event loop."""
 
 _SELECTORS = {"channel_id", "playlist_id", "user", "v", "list", "t", "q", "sort", "restrict_sr"}
 """The parameters with which the known sites select public content."""
@@ -43,6 +47,26 @@ def decide_is_public(url: str, answer: bool | None) -> bool:
     if answer is None:
         return is_public_url(url)
     return answer and not has_login(url)
+
+
+def find_home_page(url: str) -> str:
+    """Return the home page of a valid URL's host as any visitor gets it, without a login."""
+    parts = urlsplit(url)
+    return f"{parts.scheme}://{parts.netloc.rpartition('@')[2]}/"
+
+
+def find_shown_parts(url: str, home_page: bytes) -> set[str]:
+    """Return the parts of the deepest directory of a URL that a page links to, or into."""
+    host = re.escape(urlsplit(find_home_page(url)).netloc.removeprefix("www."))
+    target = rf"""(?:(?:https?:)?//(?:www\.)?{host})?(/[^"'\s<>?#]{{0,200}})(?=["'\s>?#])"""
+    html = home_page[:MAX_HOME_PAGE_BYTES].decode(errors="replace")
+    links = islice(re.finditer(rf"""<a\s[^<>]*?href=["']?{target}""", html), MAX_HOME_PAGE_LINKS)
+    directories, deepest = urlsplit(url).path.split("/")[:-1], list[str]()
+    for link in links:
+        pairs = zip(directories, link[1].split("/"), strict=False)
+        shared = [name for name, _ in takewhile(lambda pair: pair[0] == pair[1], pairs)]
+        deepest = max(deepest, shared, key=len)
+    return set(re.split(r"[/.]", _decode("/".join(deepest)).lower())) - {""}
 
 
 class SecretFilter:
