@@ -10,6 +10,16 @@ from collections.abc import Iterable
 from posixpath import normpath
 
 NOTES: dict[int, tuple[str, ...]] = {
+    100: (
+        "Through `outside.proxy`, members can no longer reach internal hosts. Add those that you"
+        " need to `outside.allowed_hosts`. Hosts in `NO_PROXY` are now reached directly, so check"
+        " that variable.",
+        "A community can have 10,000 [permission overwrites](../moderate/permissions.md) in all."
+        " One that has more keeps them, but must remove some before it can add any.",
+        "A script that adds a feed must send `is_public: true` if its URL has a path and no"
+        " secret. Otherwise, the feed counts as"
+        " [private](../moderate/automations.md#private-feeds). Existing feeds stay as they are.",
+    ),
     96: (
         "From a version before 0.2.0, stop all workers and nodes before you start this one. You"
         " can roll back only to data format 76 or later. An older snapshot is a plain backup,"
