@@ -112,6 +112,14 @@ def test_a_token_is_hidden_anywhere_even_if_the_websites_link_has_it(secret: str
     assert secret not in repr(document)
 
 
+@pytest.mark.parametrize("secret", ["kqzvbwxrtplm", "482913", "correct-horse-battery"])
+@pytest.mark.parametrize("address", ["a.example/feed/{}.xml", "a.example/rss?key={}"])
+def test_a_long_word_or_number_is_hidden_anywhere(address: str, secret: str) -> None:
+    url, site = split(f"{address.format(secret)} a.example/")
+    document = read(url, site, link_to(f"/e/{secret}-2"), f"<title>Your key: {secret}.</title>")
+    assert secret not in repr(document)
+
+
 def test_a_withheld_link_leads_to_the_website() -> None:
     url, site, moved = split("a.example/feed?key=sunshine a.example/ b.example/moonlight/feed")
     file = "<title>a</title><enclosure url='https://b.example/other-token.mp3' type='audio/mpeg'/>"
@@ -134,6 +142,11 @@ def test_a_withheld_link_leads_to_the_website() -> None:
         ("a.example/feed?key=7f3a9c2e b.example/1?key=7f3a9c2e", ""),
         ("a.example/feed?key=7f3a9c2e ann:other@a.example/1", ""),
         ("a.example/sunshine/feed?format=rss2 a.example/sunshine/1", ""),
+        ("a.example/sunshine/podcast-mp3.xml a.example/sunshine/1", ""),
+        (
+            "a.example/subscriptions/7f3a9c2e a.example/subscriptions/1",
+            "https://a.example/subscriptions/1",
+        ),
         ("a.example/xKqPzRtW/feed?v=20270101a a.example/xKqPzRtW/1", ""),
         ("a.example/sunshine/feed?key=7f3a9c2e b.example/sunshine/1", ""),
     ],

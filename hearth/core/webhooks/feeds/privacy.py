@@ -14,9 +14,6 @@ from hearth.core.webhooks.feeds.urls import host_of
 MIN_SECRET_LENGTH = 4
 """A shorter value protects nothing, and many links repeat it by chance."""
 
-MIN_TOKEN_LENGTH = 7
-"""A shorter mix of letters and digits may as well be a format or a version."""
-
 MAX_HOME_PAGE_BYTES, MAX_HOME_PAGE_LINKS = 500_000, 500
 """How much of a home page is searched for links, which happens on the event loop."""
 
@@ -25,6 +22,9 @@ _SELECTORS = {"channel_id", "playlist_id", "user", "v", "list", "t", "q", "sort"
 
 _SLUG = re.compile(r"(?:[^\W\d_]++|\d++)(?:[-_](?:[^\W\d_]++|\d++))*")
 _RANDOM = re.compile(r"[a-z\d]{16,}|[a-f\d]{12,}")
+_ALTERNATING = re.compile(r"[a-z]\d+[a-z]+\d|\d[a-z]+\d+[a-z]")
+_UNLIKELY = re.compile(r".{12,}|\d{6,}")
+"""Texts don't repeat such a word by chance."""
 _HOST = re.compile(r"://[^/?#@]*+(?!@)")
 _EXTENSION = re.compile(r"\.[a-z]{1,4}$")
 
@@ -95,6 +95,7 @@ class SecretFilter:
         self._words = {word for word in secrets if _SLUG.fullmatch(word)}
         self._page_words = self._words & page_secrets
         self._tokens = (secrets - self._words) | set(filter(_RANDOM.search, secrets))
+        self._tokens.update(filter(_UNLIKELY.fullmatch, self._page_words))
         is_home_known = not _find_doubtful_parts(site_url, public) | (
             _find_values(site_url) - public
         )
@@ -134,8 +135,9 @@ class SecretFilter:
 
 
 def _is_token(value: str) -> bool:
-    is_mixed = value.isascii() and not _SLUG.fullmatch(value) and any(map(str.isdigit, value))
-    return is_mixed and len(value) >= MIN_TOKEN_LENGTH
+    """Return whether a lowercase value looks generated, unlike "podcast-mp3" or "h264-720p"."""
+    is_long = _RANDOM.search(value) is not None and any(map(str.isdigit, value))
+    return is_long or _ALTERNATING.search(value) is not None
 
 
 def _find_site_host(url: str) -> str:

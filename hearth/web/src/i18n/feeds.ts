@@ -26,6 +26,7 @@ export const feeds = texts("feeds", {
     isPublic: "No, anyone may see it",
     isSecret: "Yes, it's for a paid or private feed",
     secretHint: "It won't be shown again or exported. Posts omit links and files that could reveal it.",
+    earlierPosts: "Earlier posts stay as they are. If one shows the secret, delete it, and get a new address from the site.",
     linksTo: "Its post would link to {url}",
     noLink: "Its post would have no link.",
     siteFeed: "This page has no feed of its own. The one that was found may cover the whole site.",

@@ -131,6 +131,9 @@ export function FeedDialog(props: { guildId: Id; feed?: FeedObject; onClose: () 
       <Show when={!hasSource()}>
         <Show when={feed?.url} fallback={<p class="soft small">{words.keptSecret}</p>}>
           <SecretQuestion answer={laterAnswer()} onChange={setLaterAnswer} />
+          <Show when={laterAnswer() === "secret"}>
+            <p class="soft small">{text.form.earlierPosts}</p>
+          </Show>
         </Show>
         <Button onClick={() => setHasSource(true)}>{words.changeAddress}</Button>
       </Show>
