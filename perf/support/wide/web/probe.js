@@ -64,6 +64,10 @@
       const control = await until(() => findControl(label), label);
       return () => control.click();
     },
+    async press(selector) {
+      const control = await until(() => shown(selector)[0], selector);
+      return () => control.click();
+    },
     async menu(selector) {
       const target = await until(() => shown(selector).at(-1), selector);
       return () => target.dispatchEvent(new MouseEvent("contextmenu", { bubbles: true, cancelable: true, button: 2 }));

@@ -25,6 +25,10 @@ def menu(selector: str) -> Step:
     return Step("menu", selector)
 
 
+def press(selector: str) -> Step:
+    return Step("press", selector)
+
+
 def write(text: str) -> Step:
     return Step("write", text)
 
@@ -98,7 +102,11 @@ SCREENS: dict[str, tuple[Step, ...]] = {
     "dialog forward": (*MESSAGE_MENU, click("Forward")),
     "dialog report": (*MESSAGE_MENU, click("Report message")),
     "dialog follow": (go("/channels/{guild}/{news}"), click("Follow")),
-    "dialog deleteGuild": command("Delete community"),
+    "dialog deleteGuild": (
+        CHANNEL,
+        press("header [aria-haspopup=menu]"),
+        click("Delete community"),
+    ),
     "dialog keys": command("Show shortcuts"),
     "dialog scheduled": command("Scheduled messages"),
     "dialog requests": command("Your join requests"),
