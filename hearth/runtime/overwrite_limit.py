@@ -24,12 +24,12 @@ def require_room_for_overwrites(
 
 
 async def limit_overwrites(runtime: Runtime, change: Change) -> None:
-    """Apply the limit to a call that saves channels.
+    """Apply the limit to a call that saves a guild's channels.
 
     Changes to members and roles always pass, although a locked voice room can grow with them.
     """
     call = change.call
-    if call is None:
+    if call is None or call.before.guild is None:
         return
     saved = [each for each in change.save if type(each) is Channel and not each.is_thread]
     if saved:
