@@ -21,6 +21,7 @@ const LITERAL: Record<string, string> = {
   "parts/messages/viewer/Viewer.tsx": "alt text",
   "parts/bots/commands/CommandForm.tsx": "a command's description",
   "parts/bots/commands/Commands.tsx": "a command's description",
+  "parts/bots/components/Collapsible.tsx": "an item's description, which is part of a button",
   "parts/bots/components/Fields.tsx": "an option's description",
   "parts/bots/components/Media.tsx": "alt text",
   "views/guilds/Invite.tsx": "a community's description",

@@ -184,9 +184,9 @@ async def test_members_cannot_steer_the_authors_of_others(app: AppHarness, step:
 async def test_old_rights_follow_the_hierarchy(
     app: AppHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(
-        "hearth.runtime.overwrite_limit.MAX_GUILD_OVERWRITES", 0
-    )  # It exempts them.
+    # Old rights come back even in a guild that is at the limit.
+    monkeypatch.setattr("hearth.runtime.overwrite_limit.MAX_GUILD_OVERWRITES", 1)
+    monkeypatch.setattr("hearth.runtime.overwrite_limit.RESTORATION_FACTOR", 1000)
     old = await ImportedGuild.open(app)
     admins = Role(id=2050, guild_id=GUILD, name="admins", position=6, permissions=P.ADMINISTRATOR)
     aggregate = await app.leader.load_aggregate(GUILD)

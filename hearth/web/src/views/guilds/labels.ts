@@ -83,7 +83,7 @@ export const guildLabels = {
     voiceRooms: "title setUp turnOff setUpTitle channel(newChannel inherits)",
     dialogs: "save name channel.category(channel.none channelSettings.hiddenCategory)",
     feeds: "title add resume remove.action",
-    "feeds.form": "editTitle save find url name channel(forum) tag(none) role",
+    "feeds.form": "editTitle save find address name channel(forum) tag(none) role",
   },
   bots: {
     settings: "communityTabs.bots",

@@ -171,7 +171,6 @@ function Color(props: Control<ColorPicker>): JSX.Element {
         autocomplete="off"
         autocapitalize="off"
         spellcheck={false}
-        placeholder="#rrggbb"
         aria-required={isRequired(input)}
         aria-invalid={field.fault ? true : undefined}
         aria-describedby={notesOf(id)}
