@@ -148,6 +148,7 @@ add("delete_channel empty", channel_id="{target}")
 add("update_channel tags", {"available_tags": []}, **IN_FORUM)
 
 # Members and roles
+use("set_guild_mfa_level", {"level": 1}, by="user", guild_id="{owned_guild}", given="backup_code")
 use("update_invite_target_users", {"target_users_file": "{owner}"})
 use("list_guild_bans", query={"limit": 50})
 add("delete_guild_role unused", role_id="{unused_role}")
