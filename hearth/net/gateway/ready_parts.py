@@ -26,7 +26,7 @@ from hearth.net.gateway.ready_guild import (
     guild_sources,
 )
 from hearth.net.gateway.session import LazyPayload
-from hearth.net.gateway.websocket.codec import Payload
+from hearth.net.gateway.websocket.codec import PACKED, Compression, Payload
 from hearth.runtime.aggregate import Aggregate, GuildPart
 from hearth.runtime.caches.users import UserCache
 
@@ -48,13 +48,18 @@ class SplicedPayload(LazyPayload):
         self, build: Callable[[], Payload], pack: Callable[[], tuple[bytes, bytes]]
     ) -> None:
         super().__init__(build)
-        self._pack = pack
+        self._pack: Callable[[], tuple[bytes, bytes]] | None = pack
         self._packed: tuple[bytes, bytes] | None = None
+
+    def prepare(self, coding: Compression) -> bool:
+        if coding is not PACKED:
+            self._pack = None  # It would keep its rosters alive until the event is acknowledged.
+        return super().prepare(coding)
 
     def pack(self) -> tuple[bytes, bytes]:
         """Return head and tail for `deflate-dictionary`."""
         if self._packed is None:
-            self._packed = self._pack()
+            self._packed = super().pack() if self._pack is None else self._pack()
         return self._packed
 
 
