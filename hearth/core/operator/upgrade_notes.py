@@ -11,9 +11,9 @@ from posixpath import normpath
 
 NOTES: dict[int, tuple[str, ...]] = {
     100: (
-        "Through `outside.proxy`, members can no longer reach internal hosts. Add those that you"
-        " need to `outside.allowed_hosts`. Hosts in `NO_PROXY` are now reached directly, so check"
-        " that variable.",
+        "Through `outside.proxy`, members can no longer reach internal hosts, or sites without"
+        " HTTPS. Add those that you need to `outside.allowed_hosts`. Hosts in `NO_PROXY` are now"
+        " reached directly, so check that variable.",
         "A community can have 10,000 [permission overwrites](../moderate/permissions.md) in all."
         " One that has more keeps them, but must remove some before it can add any.",
         "A script that adds a feed must send `is_public: true` if its URL has a path and no"

@@ -225,6 +225,7 @@ class OutboundPolicy:
             request.update_proxy(proxy=None, proxy_auth=None, proxy_headers=None)
         elif self._proxy is not None and not self.is_allowlisted(url):
             await self._check_proxied_host(request.host)
+            request.url = _require_certificate(url)
         return await send(request)
 
     def _bypasses_proxy(self, url: URL) -> bool:
@@ -238,7 +239,7 @@ class OutboundPolicy:
         """Raise `BlockedHostError` for an internal host, which the proxy might connect to.
 
         A public name that this machine can't resolve passes, because many networks leave all
-        outside names to their proxy.
+        outside names to their proxy. `_require_certificate` covers those.
         """
         if _is_numeric(host):
             return
@@ -261,6 +262,17 @@ async def follow_no_proxy(request: ClientRequest, send: ClientHandlerType) -> Cl
     if any(is_exempt(request.url, exemption) for exemption in read_exemptions()):
         request.update_proxy(proxy=None, proxy_auth=None, proxy_headers=None)
     return await send(request)
+
+
+def _require_certificate(url: URL) -> URL:
+    """Return a proxied URL with HTTPS, unless it has an IP address.
+
+    A proxy makes its own lookup, to which a member's name server can answer with an internal
+    address. No internal host has a certificate for the member's name, so it gets no request.
+    """
+    if url.scheme == "https" or _is_numeric(url.raw_host or ""):
+        return url
+    return url.with_scheme("https").with_port(None)
 
 
 def _require_public(host: str, addresses: list[str]) -> None:

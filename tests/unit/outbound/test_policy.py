@@ -7,7 +7,7 @@ import threading
 from collections.abc import AsyncIterator
 
 import pytest
-from aiohttp import ClientSession, web
+from aiohttp import ClientHttpProxyError, ClientSession, web
 from aiohttp.test_utils import RawTestServer
 from yarl import URL
 
@@ -192,8 +192,11 @@ site, other = pytest.fixture(_serve, name="site"), pytest.fixture(_serve, name="
 
 
 async def _get(client: ClientSession, url: str, to: str = "") -> str:
-    async with client.get(url, params={"to": to}) as response:
-        return await response.text()
+    try:
+        async with client.get(url, params={"to": to}) as response:
+            return await response.text()
+    except ClientHttpProxyError as refusal:
+        return refusal.message
 
 
 async def test_a_redirect_is_checked_like_the_first_address(
@@ -214,9 +217,11 @@ async def test_a_redirect_is_checked_like_the_first_address(
 
 @pytest.fixture
 async def proxy() -> AsyncIterator[str]:
-    """A proxy that connects to nothing, and answers each request itself."""
+    """A proxy that connects to nothing. It answers plain requests itself, and refuses tunnels."""
 
     async def answer(request: web.BaseRequest) -> web.Response:
+        if request.method == "CONNECT":
+            return web.Response(status=403, reason=f"tunnel to {request.raw_path}")
         return web.Response(text="proxied")
 
     async with RawTestServer(answer) as server:
@@ -229,10 +234,21 @@ def _resolve(host: str) -> list[str]:
     return ["93.184.215.14" if host == "public.example" else "127.0.0.1"]
 
 
-@pytest.mark.parametrize("host", ["public.example", "unknown.example", "wiki.example"])
-async def test_a_proxy_gets_the_allowed_requests(proxy: str, host: str):
+PROXIED = {
+    "http://wiki.example/": "proxied",
+    "http://93.184.215.14/": "proxied",
+    "https://public.example/": "tunnel to public.example:443",
+    "http://public.example/": "tunnel to public.example:443",
+    "http://public.example:80/": "tunnel to public.example:443",
+    "http://public.example:443/": "tunnel to public.example:443",
+    "http://unknown.example/": "tunnel to unknown.example:443",
+}
+
+
+@pytest.mark.parametrize("url", PROXIED)
+async def test_a_name_that_a_proxy_looks_up_needs_a_certificate(proxy: str, url: str):
     async with OutboundPolicy(["wiki.example"], _resolve, proxy=proxy).create_session() as client:
-        assert await _get(client, f"http://{host}/") == "proxied"
+        assert await _get(client, url) == PROXIED[url]
 
 
 @pytest.mark.parametrize(
@@ -274,7 +290,7 @@ async def test_a_silent_name_server_is_asked_once(proxy: str, monkeypatch):
     async with OutboundPolicy([], resolve, proxy=proxy).create_session() as client:
         answers = [await _get(client, "http://public.example/") for _ in range(3)]
     ended.set()
-    assert answers == ["proxied"] * 3
+    assert answers == ["tunnel to public.example:443"] * 3
     assert len(asked) <= 1
 
 
@@ -293,7 +309,8 @@ async def test_a_redirect_leaves_an_exemption_behind(site: int, proxy: str, monk
     monkeypatch.setenv("no_proxy", "wiki.example")
     host = f"wiki.example:{site}"
     async with OutboundPolicy([host], _resolve, proxy=proxy).create_session() as client:
-        assert await _get(client, f"http://{host}/", "http://unknown.example/") == "proxied"
+        answer = await _get(client, f"http://{host}/", "http://unknown.example/")
+        assert answer == "tunnel to unknown.example:443"
         with pytest.raises(BlockedHostError, match="not public"):
             await _get(client, f"http://{host}/", "http://internal.example/")
 
@@ -310,4 +327,4 @@ async def test_an_exemption_allows_no_internal_host(site: int, proxy: str, monke
 async def test_a_blanket_exemption_leaves_members_links_to_the_proxy(proxy: str, monkeypatch):
     monkeypatch.setenv("no_proxy", "*")
     async with OutboundPolicy([], _resolve, proxy=proxy).create_session() as client:
-        assert await _get(client, "http://unknown.example/") == "proxied"
+        assert await _get(client, "http://unknown.example/") == "tunnel to unknown.example:443"
