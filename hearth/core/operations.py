@@ -2,7 +2,6 @@
 
 import hashlib
 from collections.abc import Awaitable, Callable
-from contextlib import AbstractAsyncContextManager
 from types import NoneType
 from typing import Any, Literal, TypeVar, get_args, get_origin, get_type_hints
 
@@ -57,10 +56,6 @@ class Principal(Struct, frozen=True, gc=False, kw_only=True):
 OPERATOR = Principal(kind="operator")
 SYSTEM = Principal(kind="system")
 ANONYMOUS = Principal(kind="anonymous")
-
-
-Preparation = Callable[[Any, Any], AbstractAsyncContextManager[None]]
-"""Takes a call's scope and body. The handler runs within the context."""
 
 
 class Created(Struct, gc=False):
@@ -131,7 +126,6 @@ class Operation(Struct, frozen=True, kw_only=True):
     status: int
     handler: Handler[Any]
     releases_lock: bool = False
-    before_lock: Preparation | None = None
     body_is_list: bool = False
     body_bytes: int = MAX_BODY_BYTES
     files: int = 0
@@ -184,7 +178,6 @@ def operation(
     rate: Rate = DEFAULT_RATE,
     bucket: str | None = None,
     lock: Literal["call", "batches"] | None = None,
-    before_lock: Preparation | None = None,
     runs_on: Literal["leader", "any_leader", "any_worker"] | Affinity = "leader",
     status: int | None = None,
     body_bytes: int = MAX_BODY_BYTES,
@@ -217,8 +210,8 @@ def operation(
 
     An operation that commits needs `lock`. With "call", the dispatcher holds the aggregate's lock
     throughout. "batches" is for `follow_up_in_batches`: such operations run one at a time in each
-    guild, while other calls get the lock between two batches. `before_lock` does slow work first,
-    which would hold up the whole guild under the lock.
+    guild, while other calls get the lock between two batches. Wrap slow waits in `outside_lock`, or
+    they hold up the whole guild.
 
     `runs_on` chooses the process:
 
@@ -251,7 +244,6 @@ def operation(
             bucket=hashlib.sha256((bucket or operation_id).encode()).hexdigest()[:16],
             commits=lock is not None,
             releases_lock=lock == "batches",
-            before_lock=before_lock,
             parameters={p: hints[p] for p in parameters if p not in ("body", "query")},
             body=body,
             body_is_list=get_origin(hints.get("body")) is list,

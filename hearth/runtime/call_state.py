@@ -7,6 +7,7 @@ from contextlib import asynccontextmanager
 
 from hearth.core.rate_limits import RateLimitBucket
 from hearth.util.fair_queue import FairQueue
+from hearth.util.outside_lock import holding
 
 
 class CallState:
@@ -49,7 +50,8 @@ class CallState:
         """Release the lock for the duration of the block."""
         self.lock.release()
         try:
-            yield
+            with holding(None):
+                yield
         finally:
             await self._reacquire()
 

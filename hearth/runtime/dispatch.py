@@ -11,6 +11,7 @@ operation gets the same checks in the same order:
 6. Enforce sanctions such as timeouts and blocks.
 7. Reject a change that its client has abandoned, and answer a retry from its receipt.
 8. Run the handler, and roll back its partial work if it raises `ApiError`.
+9. If the handler has asked for slow work, do that without the lock, and go back to step 5.
 
 These steps run in the aggregate's leader. Any other process reads the request and forwards it there
 over RPC, unless the operation is a read that a worker can serve from its own replica.
@@ -57,6 +58,7 @@ from hearth.runtime.scopes import LOCATION_PARAM, GuildScope, Params, Scope
 from hearth.runtime.state.activity import WRITE_METHODS
 from hearth.runtime.voice import load_voice_bots, reconcile_voice_states
 from hearth.util.fair_queue import on_behalf_of, share_loop
+from hearth.util.outside_lock import Attempts, Restart, forbid_restart, holding
 
 T = TypeVar("T")
 
@@ -131,6 +133,7 @@ async def dispatch_operation(
     HTTP server passes `read` instead, which defers reading the request until it is needed. It may
     get the result as encoded JSON. Internal callers always get the handler's return type.
     """
+    forbid_restart()  # Of a handler that makes this call.
     if caller.bearer is not None:
         _check_oauth_scope(operation, caller.bearer)
     try:
@@ -290,15 +293,8 @@ async def _dispatch_in_leader(call: _Call, read: RequestReader | None) -> Operat
             scope = _authorize(call, aggregate)
             call.content = await read(partial(_check_upload, call))
             aggregate = await _reload(call, thread_id)
-        if operation.before_lock is not None:
-            early_scope = _authorize(call, aggregate)
-            if isinstance(early_scope, GuildScope):
-                await enforce_sanctions(early_scope, operation, call.content.body)
-            early_scope.uploads = call.content.uploads
-            async with operation.before_lock(early_scope, call.content.body):
-                value = await _run_locked(call, await _reload(call, thread_id), scope)
-        elif operation.commits and call.aggregate_id:
-            value = await _run_locked(call, aggregate, scope)
+        if operation.commits and call.aggregate_id:
+            value = await _run_attempts(call, aggregate, scope, thread_id)
         else:
             value = await _run(call, aggregate, scope)
     except ApiError as exc:
@@ -342,6 +338,25 @@ def _needs_batch_lock(call: _Call) -> bool:
     # attempt is already covered by the call that waits for it.
     is_resumed_batch = BATCH_PARAM in call.params and bool(call.params.get("is_retry"))
     return call.operation.releases_lock or is_resumed_batch
+
+
+async def _run_attempts(
+    call: _Call, aggregate: Aggregate, scope: Scope | None, thread_id: int
+) -> object:
+    """Run a handler under the lock, and again after each wait that it moves `outside_lock`."""
+    if aggregate.snapshot is None:  # A user's lock guards only their own changes.
+        return await _run_locked(call, aggregate, scope)
+    attempts = Attempts(call.operation.name)
+    try:
+        while True:
+            try:
+                with holding(attempts):
+                    return await _run_locked(call, aggregate, scope)
+            except Restart as restart:
+                await attempts.prepare_next(restart)
+            aggregate, scope = await _reload(call, thread_id), None
+    finally:
+        attempts.outcomes.clear()  # Tasks that the handler has started keep its context.
 
 
 async def _run_locked(call: _Call, aggregate: Aggregate, scope: Scope | None) -> object:
@@ -576,6 +591,6 @@ async def _run(call: _Call, aggregate: Aggregate, scope: Scope | None) -> object
                 return await operation.handler(scope, **arguments)
             run = partial(operation.handler, scope, **arguments)
             return await run_once(scope, operation, operation.retry, content.body, run)
-        except ApiError:
+        except (ApiError, Restart):
             await scope.rollback.run()
             raise

@@ -122,6 +122,7 @@ from hearth.runtime.state.operator import OperatorState
 from hearth.runtime.state.search import SearchState
 from hearth.runtime.state.stamps import StampState
 from hearth.runtime.state.voice import VoiceServices
+from hearth.util.outside_lock import forbid_restart
 from hearth.util.tasks import BackgroundTasks
 
 logger = logging.getLogger(__name__)
@@ -652,6 +653,7 @@ class Runtime:
         """
         if not aggregate.call_state.lock.locked():
             raise RuntimeError("a commit needs the lock of its aggregate")
+        forbid_restart()
         change = Change(
             aggregate=aggregate,
             save=save,

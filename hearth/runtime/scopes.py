@@ -57,6 +57,7 @@ from hearth.runtime.outbox import Step
 from hearth.runtime.rate_limits import PERSISTENT_WINDOW_S, count_call, refund_call
 from hearth.runtime.rollback import RollbackStack
 from hearth.runtime.runtime import Runtime
+from hearth.util.outside_lock import is_repeat
 
 Params = Mapping[str, int | str]
 
@@ -158,8 +159,11 @@ class Scope:
 
         Rejected calls don't count against long-window limits, such as the one on name changes.
         """
+        is_refundable = rate.per >= PERSISTENT_WINDOW_S
+        if not is_refundable and is_repeat(("rate limit", bucket)):
+            return
         count_call(self.runtime, self.aggregate, bucket, rate, self.caller, self.aggregate.id)
-        if rate.per >= PERSISTENT_WINDOW_S:
+        if is_refundable:
             self.rollback.append(
                 partial(refund_call, self.runtime, bucket, self.caller, self.aggregate.id)
             )

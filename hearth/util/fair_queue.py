@@ -18,6 +18,8 @@ from typing import TypeVar
 
 from msgspec import Struct
 
+from hearth.util.outside_lock import check_unlocked
+
 T = TypeVar("T")
 
 Requester = tuple[Hashable, ...]
@@ -131,6 +133,8 @@ class FairQueue:
         return result
 
     async def _acquire(self) -> Requester:
+        if self._slots < sys.maxsize:  # With unlimited slots, people wait only for themselves.
+            check_unlocked()
         requester = _requester.get()
         self._pending += 1
         for key in requester:

@@ -2,12 +2,14 @@
 
 import asyncio
 from collections.abc import AsyncIterator, Iterator
+from unittest.mock import Mock
 
 import pytest
 from argon2 import PasswordHasher
 from argon2.profiles import CHEAPEST
 
 from hearth.actions.users.auth import passwords
+from hearth.util import outside_lock
 from tests.support.actions.app import AppHarness, SharedStores
 from tests.support.lived_in.fill import fill
 from tests.support.lived_in.model import SMALL, LivedIn, Shape
@@ -76,6 +78,15 @@ def engine(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> N
     """Choose where each `AppHarness` has its metadata."""
     if getattr(request, "param", "sqlite") == "postgres":
         monkeypatch.setattr(SharedStores, "directory", asyncio.run(shared_store()))
+
+
+@pytest.fixture(autouse=True)
+def _no_slow_wait_under_a_lock(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
+    """Fail if an operation waits for a worker or another server while it locks others out."""
+    logger = Mock()
+    monkeypatch.setattr(outside_lock, "logger", logger)
+    yield
+    assert logger.mock_calls == [], "Wrap the wait in `outside_lock`, before the first commit."
 
 
 @pytest.fixture(params=variants(1, 2), ids=["leader", "cluster"])

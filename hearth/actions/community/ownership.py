@@ -4,8 +4,8 @@ from collections.abc import Sequence
 
 from msgspec import UNSET
 
-from hearth.actions.guilds.guilds import GUILD_IMAGE_PATHS, patch_guild, require_owner
-from hearth.actions.messages.files.assets import IMAGE_BODY_BYTES, storing_images
+from hearth.actions.guilds.guilds import patch_guild, require_owner
+from hearth.actions.messages.files.assets import IMAGE_BODY_BYTES
 from hearth.actions.users.auth.history import build_security_event
 from hearth.actions.users.auth.login import reauthenticate
 from hearth.core.errors import UNKNOWN_MEMBER, ApiError, invalid_form
@@ -23,7 +23,6 @@ from hearth.runtime.scopes import GuildScope, Scope
     "PATCH",
     "/guilds/{guild_id}",
     lock="call",
-    before_lock=storing_images(*GUILD_IMAGE_PATHS),
     body_bytes=IMAGE_BODY_BYTES,
 )
 async def update_guild(scope: GuildScope, body: GuildPatch) -> GuildObject:

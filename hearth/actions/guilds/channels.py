@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from hearth.actions.guilds.forums import forum_changes, forum_values
 from hearth.actions.messages import dms
-from hearth.actions.messages.files.assets import IMAGE_BODY_BYTES, storing_images
+from hearth.actions.messages.files.assets import IMAGE_BODY_BYTES
 from hearth.actions.threads.update import delete_thread, render_current_thread, update_thread
 from hearth.core.commits import Entity
 from hearth.core.community.archive.rules import ARCHIVE_FIELDS
@@ -127,7 +127,6 @@ async def create_guild_channel(scope: GuildScope, body: ChannelCreateForm) -> Ch
     "PATCH",
     "/channels/{channel_id}",
     lock="call",
-    before_lock=storing_images("icon"),
     body_bytes=IMAGE_BODY_BYTES,
 )
 async def update_channel(scope: ChannelScope, body: ChannelPatch) -> AnyChannel:

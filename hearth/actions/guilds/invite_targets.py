@@ -14,6 +14,7 @@ from hearth.core.guilds.invites import InviteCreateForm
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildScope
 from hearth.util.fair_queue import compute_threads
+from hearth.util.outside_lock import outside_lock
 
 TARGETS_FIELD = "target_users_file"
 
@@ -61,8 +62,9 @@ async def read_targets(scope: GuildScope, code: str, text: str | None) -> Invite
         data = text.encode()
     else:
         return None
+    parse = partial(compute_threads.run, partial(read_user_ids, data))
     try:
-        lines = await compute_threads.run(partial(read_user_ids, data))
+        lines = await outside_lock("targets", parse)
     except InvalidTargetListError as error:
         raise _invalid_targets(str(error)) from None
     existing_ids = {user.id for user in await runtime.metadata.users(list(lines))}

@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from hearth.actions.guilds.memberships import begin_memberships, load_join_facts, require_not_banned
 from hearth.actions.guilds.raid_detection import count_join, count_queued_members, is_raid_active
-from hearth.actions.messages.automod import find_profile_violation, with_hold
+from hearth.actions.messages.automod import compile_profile_rules, find_profile_violation, with_hold
 from hearth.actions.messages.automod_actions import executing_after
 from hearth.actions.messages.system_messages import (
     system_message_step,
@@ -86,6 +86,7 @@ async def join_guild(
     ):
         await _start_join_request(scope, user_id, options)
         return None
+    await compile_profile_rules(scope)  # The join must count only once toward a raid.
     holds = 0
     departure = facts.departure
     screened = not options.approved and not options.expected

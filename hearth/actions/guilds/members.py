@@ -16,7 +16,6 @@ from hearth.actions.messages.automod import screen_profile, screen_texts
 from hearth.actions.messages.files.assets import (
     IMAGE_BODY_BYTES,
     prepare_image_change,
-    storing_images,
 )
 from hearth.actions.voice.states import VoiceModeration
 from hearth.core.commits import Entity
@@ -195,7 +194,6 @@ async def get_my_guild_member(scope: GuildScope) -> MemberObject:
     "PATCH",
     "/guilds/{guild_id}/members/@me",
     lock="call",
-    before_lock=storing_images("avatar", "banner"),
     body_bytes=IMAGE_BODY_BYTES,
 )
 async def update_my_guild_member(scope: GuildScope, body: MyMemberPatch) -> MemberObject:

@@ -14,7 +14,6 @@ from hearth.actions.messages.files.assets import (
     MAX_ICON_BYTES,
     ImageChange,
     prepare_image_change,
-    storing_images,
 )
 from hearth.core.commits import Entity
 from hearth.core.errors import (
@@ -81,7 +80,6 @@ async def get_guild_role(scope: GuildScope, role_id: int) -> RoleObject:
     "/guilds/{guild_id}/roles",
     needs=P.MANAGE_ROLES,
     lock="call",
-    before_lock=storing_images("icon", max_bytes=MAX_ICON_BYTES),
     body_bytes=IMAGE_BODY_BYTES,
     retry=refetch(Role, get_guild_role),
 )
@@ -112,7 +110,6 @@ async def create_guild_role(scope: GuildScope, body: RoleCreate) -> RoleObject:
     "/guilds/{guild_id}/roles/{role_id}",
     needs=P.MANAGE_ROLES,
     lock="call",
-    before_lock=storing_images("icon", max_bytes=MAX_ICON_BYTES),
     body_bytes=IMAGE_BODY_BYTES,
 )
 async def update_guild_role(scope: GuildScope, role_id: int, body: RolePatch) -> RoleObject:

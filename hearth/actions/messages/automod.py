@@ -4,9 +4,7 @@ Text that a rule can't finish checking is refused. Only a rule that doesn't comp
 reported to the moderators: no member can cause that, and it would silence everybody.
 """
 
-from collections.abc import AsyncGenerator, Callable, Sequence
-from contextlib import asynccontextmanager, suppress
-from contextvars import ContextVar
+from collections.abc import Callable, Sequence
 from functools import partial
 
 from msgspec.structs import replace
@@ -35,34 +33,13 @@ from hearth.core.moderation.automod.rules import (
 from hearth.core.moderation.automod.spam import AutomodPost, find_invite_codes
 from hearth.core.moderation.automod.submission import Submission
 from hearth.core.permissions import P
-from hearth.core.text.message_parts import TextPart, message_parts
+from hearth.core.text.message_parts import message_parts
 from hearth.runtime.scopes import ChannelScope, GuildScope, MessageScope
 from hearth.runtime.state.automod import automod_threads, match_in_thread
+from hearth.util.outside_lock import is_repeat, outside_lock
 
 MAX_INLINE_PARSE_LENGTH = 8000
 """Longer messages are parsed in a thread. Embed URLs alone can total 120,000 characters."""
-
-_Outcomes = dict[tuple[KeywordMatcher, tuple[TextPart, ...]], AutomodMatch | Exception | None]
-
-_matched_early = ContextVar[_Outcomes]("matched_early")
-
-
-@asynccontextmanager
-async def matching_early(scope: ChannelScope, draft: Message) -> AsyncGenerator[None]:
-    """Do a message's slow matches now, so that the block can screen it under the guild's lock.
-
-    This only remembers outcomes. If a rule or the text changes meanwhile, it is matched again.
-    """
-    outcomes: _Outcomes = {}
-    token = _matched_early.set(outcomes)
-    try:
-        with suppress(BudgetExceededError):
-            submission = Submission(message_parts(draft))
-            await _find_violations(scope, scope.channel, submission, edit=False, words_only=True)
-        yield
-    finally:
-        _matched_early.reset(token)
-        outcomes.clear()  # Tasks that the block has started keep a copy of the context.
 
 
 async def screen_message(
@@ -104,11 +81,13 @@ async def screen_texts(
     Non-strings and values in `old` are skipped.
     """
     if scope.snapshot.automod_rules:
-        new = (text for text in texts if isinstance(text, str) and text not in old)
+        new = [text for text in texts if isinstance(text, str) and text not in old]
         violations = await _screen(
             scope, channel, Submission.from_texts(*new), TITLE_BLOCKED, edit=True
         )
-        await execute_actions(scope, scope.caller.user_id, violations, ViolationLocation(channel))
+        if violations and not is_repeat(("automod actions", *new)):
+            location = ViolationLocation(channel)
+            await execute_actions(scope, scope.caller.user_id, violations, location)
 
 
 async def _screen(
@@ -151,27 +130,34 @@ async def _find_violations(
     submission: Submission,
     *,
     edit: bool,
-    words_only: bool = False,
 ) -> list[Violation]:
     member = scope.member
     if not submission.parts or member is None or scope.caller.kind != "user":
         return []
     if sum(len(part.text) for part in submission.parts) > MAX_INLINE_PARSE_LENGTH:
-        await automod_threads.run(lambda: submission.variants)
-    violations: list[Violation] = []
+        submission = await outside_lock(tuple(submission.parts), partial(_parse, submission))
+    rules = [rule for rule in scope.snapshot.automod_rules.values() if rule.enabled]
+    matches: dict[int, AutomodMatch | None] = {}
     inline_budget = Budget(MAX_INLINE_STEPS)
-    for rule in scope.snapshot.automod_rules.values():
-        if not rule.enabled or rule.trigger_type == Trigger.MEMBER_PROFILE:
+    # Words come first: they can make the call start over, and spam must be counted only once.
+    for rule in sorted(rules, key=lambda rule: rule.trigger_type not in KEYWORD_TRIGGERS):
+        if rule.trigger_type == Trigger.MEMBER_PROFILE:
             continue
         applies = partial(_rule_applies, scope, channel, member, rule)
-        match = None
         if rule.trigger_type in KEYWORD_TRIGGERS:
-            match = await _find_words(scope, rule, submission, inline_budget, applies)
-        elif not words_only and applies():
-            match = await _find_spam(scope, channel, member, rule, submission, edit=edit)
-        if match is not None:
-            violations.append(Violation(rule, match, submission.text))
-    return violations
+            matches[rule.id] = await _find_words(scope, rule, submission, inline_budget, applies)
+        elif applies():
+            matches[rule.id] = await _find_spam(scope, channel, member, rule, submission, edit=edit)
+    return [
+        Violation(rule, match, submission.text)
+        for rule in rules
+        if (match := matches.get(rule.id)) is not None
+    ]
+
+
+async def _parse(submission: Submission) -> Submission:
+    await automod_threads.run(lambda: submission.variants)
+    return submission
 
 
 def _rule_applies(
@@ -219,23 +205,12 @@ async def _find_words(
     try:
         match = matcher.find(submission, inline_budget)
     except BudgetExceededError:
-        return await _match_once(matcher, submission) if applies() else None
+        if not applies():
+            return None
+        work = partial(match_in_thread, partial(matcher.find, submission))
+        return await outside_lock((rule, *submission.parts), work)
     # Check exemptions last, because almost no text matches.
     return match if match is not None and applies() else None
-
-
-async def _match_once(matcher: KeywordMatcher, submission: Submission) -> AutomodMatch | None:
-    """Match in a thread, unless `matching_early` has done so."""
-    outcomes, key = _matched_early.get({}), (matcher, tuple(submission.parts))
-    if key not in outcomes:
-        try:
-            outcomes[key] = await match_in_thread(partial(matcher.find, submission))
-        except BudgetExceededError as error:
-            outcomes[key] = error
-    outcome = outcomes[key]
-    if isinstance(outcome, Exception):
-        raise outcome
-    return outcome
 
 
 async def _load_matcher(scope: GuildScope, rule: AutomodRule) -> KeywordMatcher | None:
@@ -269,6 +244,13 @@ async def screen_profile(scope: GuildScope, member: Member, *, renamed: bool = T
     if violation is not None and (renamed or after != member):
         await execute_actions(scope, member.user_id, [violation], None)
     return after
+
+
+async def compile_profile_rules(scope: GuildScope) -> None:
+    """Do the slow part of `find_profile_violation`, before steps that must not be repeated."""
+    for rule in scope.snapshot.automod_rules.values():
+        if rule.enabled and rule.trigger_type == Trigger.MEMBER_PROFILE:
+            await _load_matcher(scope, rule)
 
 
 async def find_profile_violation(

@@ -11,7 +11,6 @@ not outlast a rejected request registers its inverse in `scope.rollback`.
 """
 
 from collections.abc import Mapping
-from copy import deepcopy
 from typing import Any
 
 from msgspec import UnsetType
@@ -230,21 +229,6 @@ async def compose_first_message(
     _validate_content(scope, body, ())
     message, _ = await _compose(scope, body, (), via)
     return message
-
-
-async def draft_first_message(scope: ChannelScope, body: MessageCreateForm) -> Message:
-    """Return what automod will check in `compose_first_message`. This changes nothing."""
-    body = deepcopy(body)
-    _validate_content(scope, body, ())
-    await localize_media(scope, body)
-    return _draft(
-        scope,
-        body,
-        await with_usable_emojis(scope, strip_content(body.content)),
-        attachments=(await prepare_attachments(scope, body)).files,
-        stickers=await resolve_stickers(scope, body.sticker_ids) if body.sticker_ids else (),
-        poll=await compose_poll(scope, body.poll) if body.poll else None,
-    )
 
 
 def _draft(scope: ChannelScope, body: MessageCreateForm, content: str, **fields: Any) -> Message:

@@ -1,6 +1,7 @@
 """Automod rules: read, create, change and delete (Discord reference, "Auto moderation")."""
 
 from collections.abc import Iterator, Sequence
+from functools import partial
 from typing import Any
 
 import msgspec
@@ -38,6 +39,7 @@ from hearth.core.validation import FormProblem
 from hearth.runtime.refetch import refetch
 from hearth.runtime.scopes import AuditDraft, GuildScope
 from hearth.runtime.state.automod import automod_threads
+from hearth.util.outside_lock import outside_lock
 
 RULES_PATH = "/guilds/{guild_id}/auto-moderation/rules"
 RULE_PATH = RULES_PATH + "/{rule_id}"
@@ -234,7 +236,8 @@ async def compile_matcher(
             raise invalid_form(*all_problems)
         return _build_within_budget(rule)
 
-    return await automod_threads.run(build)
+    key = replace(rule, id=0), *problems  # Each attempt gives a new rule another ID.
+    return await outside_lock(key, partial(automod_threads.run, build))
 
 
 def _build_within_budget(rule: AutomodRule) -> KeywordMatcher:

@@ -1,14 +1,12 @@
 """Creates posts in forums and media channels, and reads their first messages."""
 
-from collections.abc import AsyncGenerator
-from contextlib import asynccontextmanager, nullcontext, suppress
-from copy import copy
+from copy import copy, deepcopy
 
 from msgspec import Struct
 from msgspec.structs import asdict, replace
 
-from hearth.actions.messages.automod import matching_early, screen_title
-from hearth.actions.messages.create import compose_first_message, draft_first_message, send_message
+from hearth.actions.messages.automod import screen_title
+from hearth.actions.messages.create import compose_first_message, send_message
 from hearth.actions.messages.files.attachments import attachment_rows
 from hearth.actions.messages.render import decode_messages, render_messages
 from hearth.actions.messages.thread_activity import users_added_by
@@ -20,8 +18,8 @@ from hearth.actions.threads.start import (
     render_new_thread,
     start_thread,
 )
-from hearth.core.errors import ApiError, invalid_form
-from hearth.core.guilds.channels import FORUM_TYPES, Channel, ChannelType
+from hearth.core.errors import invalid_form
+from hearth.core.guilds.channels import Channel, ChannelType
 from hearth.core.messages.events import MessageAck
 from hearth.core.messages.models import Message, MessageObject, WebhookOrigin
 from hearth.core.permissions import P
@@ -34,19 +32,6 @@ class NewPost(Struct):
 
     thread: Channel
     message: Message
-
-
-@asynccontextmanager
-async def matching_post(scope: ChannelScope, body: ThreadOrPostBody) -> AsyncGenerator[None]:
-    """Match a post's message before the lock, because that can take seconds."""
-    draft = None
-    is_screened = scope.caller.kind == "user" and scope.snapshot.automod_rules
-    if is_screened and scope.channel.type in FORUM_TYPES and body.message is not None:
-        with suppress(ApiError):  # The handler gets the same error, in the right order.
-            scope.require(P.SEND_MESSAGES)
-            draft = await draft_first_message(scope, body.message)
-    async with nullcontext() if draft is None else matching_early(scope, draft):
-        yield
 
 
 async def compose_post(
@@ -72,7 +57,8 @@ async def compose_post(
     check_thread_slow_mode(scope)
     scope.runtime.require_log_space()
     await screen_title(scope, thread)
-    message = await compose_first_message(scope, body.message, via)
+    # Composing changes the form, and a slow AutoMod match makes this call start over.
+    message = await compose_first_message(scope, deepcopy(body.message), via)
     return NewPost(thread, replace(message, id=thread.id, channel_id=thread.id))
 
 

@@ -19,7 +19,6 @@ from hearth.actions.messages.thread_activity import eligible_thread_members
 from hearth.actions.threads.forum_posts import (
     compose_post,
     first_messages,
-    matching_post,
     publish_post,
 )
 from hearth.actions.threads.start import (
@@ -93,7 +92,6 @@ async def _replay_thread(scope: MessageScope, id: str, body: object) -> ThreadOb
     "/channels/{channel_id}/threads",
     rate=CREATE_RATE,
     lock="call",
-    before_lock=matching_post,
     status=201,
     files=P.ATTACH_FILES,
     retry=Creation(ThreadCount, _replay_thread, "thread_id"),

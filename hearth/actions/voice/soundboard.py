@@ -1,5 +1,7 @@
 """Soundboard management and playback (Discord reference, "Soundboard resource")."""
 
+from functools import partial
+
 from msgspec import UNSET
 from msgspec.structs import replace
 
@@ -47,6 +49,7 @@ from hearth.core.voice.soundboard import (
 )
 from hearth.runtime.refetch import refetch
 from hearth.runtime.scopes import AuditDraft, ChannelScope, GuildScope, UserScope
+from hearth.util.outside_lock import outside_lock
 
 PATH = "/guilds/{guild_id}/soundboard-sounds"
 
@@ -193,8 +196,9 @@ async def _store_file(scope: GuildScope, sound: Sound, data_uri: str) -> Asset:
     kind = None if data is None else sniff_audio_type(data[:HEAD_BYTES])
     if data is None or kind is None or kind not in SOUND_TYPES:
         raise invalid
+    store = partial(scope.runtime.images.store, as_chunks(data), len(data))
     try:
-        blob, content = await scope.runtime.images.store(as_chunks(data), len(data))
+        blob, content = await outside_lock("sound", store)
     except InvalidImageError:
         raise invalid from None
     except StorageError as error:

@@ -6,31 +6,27 @@ long as the guild. Clients never load avatars from third-party servers.
 
 import asyncio
 import re
-from collections.abc import AsyncGenerator, Callable
-from contextlib import asynccontextmanager, suppress
-from typing import Any
+from functools import partial
 
 from hearth.actions.messages.files.assets import (
     asset_type,
     find_asset,
     store_blob,
     store_image,
-    storing_images,
 )
 from hearth.actions.messages.files.local_links import find_shareable_file
 from hearth.actions.webhooks.scopes import WebhookTokenScope
-from hearth.core.errors import ApiError, invalid_form
+from hearth.core.errors import invalid_form
 from hearth.core.messages.files.assets import Asset
-from hearth.core.messages.files.blobs import BlobNotFoundError, BlobTooLargeError
+from hearth.core.messages.files.blobs import Blob, BlobNotFoundError, BlobTooLargeError
 from hearth.core.messages.files.cdn_urls import DEFAULT_AVATAR_PATH, parse_cdn_url, parse_file_link
 from hearth.core.messages.files.image_processor import InvalidImageError
 from hearth.core.messages.files.images import IMAGE_MIME_TYPES
-from hearth.core.operations import Preparation
 from hearth.core.ports.errors import StorageError
 from hearth.core.users.default_avatars import default_avatar
 from hearth.core.webhooks.models import Webhook
 from hearth.runtime.runtime import Runtime
-from hearth.runtime.scopes import Scope
+from hearth.util.outside_lock import outside_lock
 
 AVATAR_SIZE_PX = 128
 """Maximum width and height of an image from `avatar_url`, in pixels."""
@@ -60,25 +56,6 @@ def build_avatar_asset(webhook: Webhook, hash: str, blob: bytes = b"", type: str
 def avatar_sender(webhook: Webhook) -> int:
     """Return the ID whose upload limit a webhook's avatar counts against."""
     return webhook.user_id or webhook.id
-
-
-def storing_avatar(sender: Callable[[Any], int]) -> Preparation:
-    """Return a `before_lock` that does the slow parts of `store_webhook_avatar`."""
-    store = storing_images("avatar", sender=sender)
-
-    @asynccontextmanager
-    async def prepare(scope: Scope, body: Any) -> AsyncGenerator[None]:
-        async with store(scope, body):
-            if body.avatar:
-                with suppress(ApiError):  # The handler gets the same error.
-                    blob, _ = await store_image(
-                        scope.runtime, "avatar", body.avatar, sender_id=sender(scope)
-                    )
-                    if blob.size > RESIZE_THRESHOLD_BYTES:
-                        await prepare_resize(scope.runtime, blob.hash)
-            yield
-
-    return prepare
 
 
 async def store_webhook_avatar(runtime: Runtime, webhook: Webhook, data_uri: str) -> Asset:
@@ -151,18 +128,12 @@ async def _download_avatar(scope: WebhookTokenScope, url: str) -> Asset | None:
     return None if original is None else await resize_avatar(runtime, scope.webhook, original)
 
 
-async def prepare_resize(runtime: Runtime, original: bytes) -> None:
-    """Cache the result or the failure of a resize, so that `resize_avatar` needs no worker."""
-    with suppress(InvalidImageError, BlobNotFoundError, StorageError):
-        await _cache_small_copy(runtime, original)
-
-
-async def _cache_small_copy(runtime: Runtime, original: bytes) -> bytes:
-    return await runtime.images.make_variant(original, "webp", AVATAR_SIZE_PX, animated=False)
-
-
 async def resize_avatar(runtime: Runtime, webhook: Webhook, original: bytes) -> Asset:
     """Store a small copy of an image, and return its row."""
-    resized = await _cache_small_copy(runtime, original)
-    blob = await runtime.blobs.put(runtime.images.cache.read(resized), MAX_RESIZED_BYTES)
+    blob = await outside_lock(("avatar", original), partial(_store_small_copy, runtime, original))
     return build_avatar_asset(webhook, blob.hash.hex()[:32], blob.hash, "webp")
+
+
+async def _store_small_copy(runtime: Runtime, original: bytes) -> Blob:
+    resized = await runtime.images.make_variant(original, "webp", AVATAR_SIZE_PX, animated=False)
+    return await runtime.blobs.put(runtime.images.cache.read(resized), MAX_RESIZED_BYTES)

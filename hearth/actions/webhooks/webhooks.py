@@ -10,10 +10,8 @@ from msgspec.structs import replace
 from hearth.actions.messages.files.assets import IMAGE_BODY_BYTES
 from hearth.actions.users.auth.history import build_security_event, is_recorded_today
 from hearth.actions.webhooks.avatars import (
-    avatar_sender,
     build_avatar_asset,
     store_webhook_avatar,
-    storing_avatar,
 )
 from hearth.actions.webhooks.followed_channels import add_source_fields
 from hearth.actions.webhooks.scopes import WebhookScope, WebhookTokenScope
@@ -80,7 +78,6 @@ async def get_webhook(scope: WebhookScope) -> WebhookObject:
     "/channels/{channel_id}/webhooks",
     needs=P.MANAGE_WEBHOOKS,
     lock="call",
-    before_lock=storing_avatar(sender=lambda scope: scope.caller.user_id),
     body_bytes=IMAGE_BODY_BYTES,
     retry=refetch(Webhook, get_webhook),
 )
@@ -163,7 +160,6 @@ def list_managed_webhooks(scope: GuildScope) -> list[Webhook]:
     "/webhooks/{webhook_id}",
     needs=P.MANAGE_WEBHOOKS,
     lock="call",
-    before_lock=storing_avatar(sender=lambda scope: avatar_sender(scope.webhook)),
     body_bytes=IMAGE_BODY_BYTES,
 )
 async def update_webhook(scope: WebhookScope, body: WebhookPatch) -> WebhookObject:
@@ -254,7 +250,6 @@ async def get_webhook_by_token(scope: WebhookTokenScope) -> WebhookObject:
     "/webhooks/{webhook_id}/{webhook_token}",
     rate=Rate(30, per=300),
     lock="call",
-    before_lock=storing_avatar(sender=lambda scope: avatar_sender(scope.webhook)),
     body_bytes=IMAGE_BODY_BYTES,
 )
 async def update_webhook_by_token(

@@ -32,6 +32,7 @@ from hearth.net.outbound.trust import SYSTEM_TRUST
 from hearth.util.fair_queue import FairQueue
 from hearth.util.hosts import is_private
 from hearth.util.no_proxy import is_exempt, read_exemptions
+from hearth.util.outside_lock import check_unlocked
 
 DEFAULT_PORTS = (80, 443)
 """The ports allowed for hosts that are not on the allowlist."""
@@ -219,6 +220,7 @@ class OutboundPolicy:
     async def _check_request(
         self, request: ClientRequest, send: ClientHandlerType
     ) -> ClientResponse:
+        check_unlocked()
         url = request.url
         self.check_url(url)
         if self._bypasses_proxy(url):

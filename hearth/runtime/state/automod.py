@@ -11,6 +11,7 @@ from hearth.core.moderation.automod.keywords import KeywordMatcher
 from hearth.core.moderation.automod.models import AutomodRule
 from hearth.core.moderation.automod.spam import SpamDetector
 from hearth.util.fair_queue import FairQueue
+from hearth.util.outside_lock import outside_lock
 
 T = TypeVar("T")
 
@@ -60,16 +61,20 @@ class AutomodState:
         """Return a rule's matcher, compiled in a thread on first use; raise if that fails."""
         compiled = self._compiled.get(rule.id)
         if compiled is None or compiled[0] is not rule:
-            async with self._compile_lock:
-                compiled = self._compiled.get(rule.id)
-                if compiled is None or compiled[0] is not rule:
-                    compiled = self._compiled[rule.id] = (
-                        rule,
-                        await automod_threads.run(partial(_compile, rule)),
-                    )
-        if isinstance(compiled[1], str):
-            raise RuntimeError(compiled[1])
-        return compiled[1]
+            matcher = await outside_lock(rule, partial(self._compile_once, rule))
+        else:
+            matcher = compiled[1]
+        if isinstance(matcher, str):
+            raise RuntimeError(matcher)
+        return matcher
+
+    async def _compile_once(self, rule: AutomodRule) -> KeywordMatcher | str:
+        async with self._compile_lock:
+            compiled = self._compiled.get(rule.id)
+            if compiled is None or compiled[0] is not rule:
+                matcher = await automod_threads.run(partial(_compile, rule))
+                compiled = self._compiled[rule.id] = rule, matcher
+            return compiled[1]
 
     def evict(self, rule_id: int) -> None:
         """Evict a rule that was changed or deleted."""

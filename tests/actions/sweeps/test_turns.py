@@ -1,13 +1,14 @@
 """Somebody else's slow work or backlog holds up neither a community nor a quick task."""
 
 import asyncio
+import logging
 import threading
+from functools import partial
 
 import pytest
 
 from hearth.actions.messages import automod
 from hearth.actions.messages.files import assets
-from hearth.actions.messages.files.assets import IMAGE_BODY_BYTES
 from hearth.core.errors import ApiError
 from hearth.core.operations import OPERATIONS
 from hearth.core.serialization import timestamp
@@ -15,14 +16,20 @@ from hearth.runtime.scopes import GuildScope
 from hearth.runtime.state.automod import match_in_thread, slow_automod_thread
 from hearth.runtime.state.exports import ExportState
 from hearth.store.search.fts import FtsIndex
-from hearth.util.fair_queue import on_behalf_of
+from hearth.util import outside_lock
+from hearth.util.fair_queue import compute_threads, on_behalf_of
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, TEXT
-from tests.support.actions.automod import rule
+from tests.support.actions.automod import ALERT, CATS, HOLD, NAMES, alerts, rule
 from tests.support.actions.voice_states import channel
 from tests.support.harness import wait_until
 from tests.support.samples.images import data_uri, noise, still
+from tests.support.sweeps.recipes import RECIPES
+from tests.support.sweeps.requests import client_operations
+from tests.support.sweeps.samples import samples
+from tests.support.sweeps.tenant import CALLERS, Tenant
 
 TIMEOUT_S = 10
+KINDS = {*RECIPES, *CALLERS, "name"}
 
 
 def start(person, work, community=0):
@@ -30,14 +37,86 @@ def start(person, work, community=0):
         return asyncio.create_task(work)
 
 
-def test_no_image_is_stored_under_the_lock_of_a_community():
-    operations = [
-        operation
-        for operation in OPERATIONS.values()
-        if operation.body_bytes == IMAGE_BODY_BYTES and issubclass(operation.scope, GuildScope)
-    ]
-    assert len(operations) > 10
-    assert [operation.name for operation in operations if operation.before_lock is None] == []
+def slow_matches(monkeypatch, *meanwhile):
+    """Send every match to a thread, and make these changes before the first one ends."""
+    changes = [*meanwhile]
+
+    async def match_later(match):
+        while changes:
+            await asyncio.wait_for(changes.pop(0)(), TIMEOUT_S)
+        return await match_in_thread(match)
+
+    monkeypatch.setattr(automod, "match_in_thread", match_later)
+    monkeypatch.setattr(automod, "MAX_INLINE_STEPS", 0)
+
+
+def set_bio(app, text):
+    return app.call("update_my_guild_member", BOB, {"bio": text}, guild_id=GUILD)
+
+
+@pytest.mark.parametrize("app", [1], indirect=True)
+async def test_no_operation_waits_under_a_lock_that_others_need(app, tenant, monkeypatch):
+    """Every test here fails on such a wait. This one sends each request that could have one."""
+    slow_matches(monkeypatch)
+    monkeypatch.setattr(automod, "is_subject_to_automod", lambda *_: True)
+    monkeypatch.setattr(automod, "MAX_INLINE_PARSE_LENGTH", 0)
+    sent = 0
+    for name in client_operations():
+        operation = OPERATIONS[name]
+        if not (operation.commits and operation.scope.has_snapshot and operation.body):
+            continue
+        for request in samples(name):
+            home = Tenant(app, RECIPES)
+            if not {request.by, *request.given, *(s.kind for s in request.slots())} <= KINDS:
+                continue
+            await home.prepare(request)
+            for fields in CATS, NAMES | {"actions": [HOLD]}:
+                body = fields | {"trigger_metadata": {"keyword_filter": ["zzz"]}}
+                await home.call("create_auto_moderation_rule", body, by="owner")
+            aggregate = await app.leader.load_aggregate(await home.id("guild"))
+            aggregate.automod._compiled.clear()
+            await home.send(request)
+            sent += 1
+    assert sent > 60
+
+
+async def test_a_wait_after_a_commit_is_reported(app, monkeypatch, caplog):
+    commit = GuildScope.commit
+
+    async def commit_and_wait(scope, **change):
+        await commit(scope, **change)
+        await outside_lock.outside_lock("late", partial(compute_threads.run, int))
+
+    monkeypatch.setattr(outside_lock, "logger", logging.getLogger("test"))
+    monkeypatch.setattr(GuildScope, "commit", commit_and_wait)
+    await app.call("create_guild_role", ANN, {"name": "once"}, guild_id=GUILD)
+    assert "slow wait under a lock operation=create_guild_role" in caplog.messages
+    roles = await app.call("list_guild_roles", ANN, guild_id=GUILD)
+    assert [role["name"] for role in roles].count("once") == 1
+
+
+async def test_a_kick_during_a_slow_match_stops_the_change(app, monkeypatch):
+    await rule(app)
+    kick = partial(app.call, "delete_guild_member", ANN, guild_id=GUILD, user_id=BOB)
+    slow_matches(monkeypatch, kick)
+    with pytest.raises(ApiError, match=r"50001|10004"):
+        await set_bio(app, "dog")
+
+
+async def test_a_rule_that_changes_during_a_slow_match_applies(app, monkeypatch):
+    ids = await rule(app)
+    body = {"trigger_metadata": {"keyword_filter": ["dog"]}}
+    slow_matches(monkeypatch, partial(app.call, "update_auto_moderation_rule", ANN, body, **ids))
+    with pytest.raises(ApiError, match="200001"):
+        await set_bio(app, "dog")
+
+
+async def test_a_call_that_starts_over_alerts_once(app, monkeypatch):
+    await rule(app, actions=[ALERT])
+    slow_matches(monkeypatch)
+    body = {"bio": "cat", "avatar": data_uri(still())}
+    assert (await app.call("update_my_guild_member", BOB, body, guild_id=GUILD))["avatar"]
+    assert len(await alerts(app)) == 1
 
 
 async def test_a_slow_avatar_does_not_delay_a_kick(app, monkeypatch):

@@ -14,7 +14,6 @@ from hearth.actions.messages.files.assets import (
     IMAGE_BODY_BYTES,
     ImageChange,
     prepare_image_change,
-    storing_images,
 )
 from hearth.actions.voice.scheduled_events import (
     commit_event,
@@ -115,7 +114,6 @@ async def get_guild_scheduled_event(scope: GuildScope, query: EventQuery) -> Sch
     EVENTS_PATH,
     lock="call",
     rate=Rate(20, per=60),
-    before_lock=storing_images("image"),
     body_bytes=IMAGE_BODY_BYTES,
     retry=refetch(ScheduledEvent, get_guild_scheduled_event),
 )
@@ -166,7 +164,6 @@ async def create_guild_scheduled_event(
     "PATCH",
     EVENT_PATH,
     lock="call",
-    before_lock=storing_images("image"),
     body_bytes=IMAGE_BODY_BYTES,
 )
 async def update_guild_scheduled_event(scope: GuildScope, body: EventPatch) -> ScheduledEventObject:

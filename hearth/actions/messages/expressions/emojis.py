@@ -9,7 +9,6 @@ from hearth.actions.messages.files.assets import (
     charge_asset,
     store_blob,
     store_image,
-    storing_images,
 )
 from hearth.core.errors import (
     MAX_ANIMATED_EMOJIS,
@@ -81,7 +80,6 @@ async def get_guild_emoji(scope: GuildScope, emoji_id: int) -> EmojiObject:
     needs=P.CREATE_GUILD_EXPRESSIONS,
     lock="call",
     status=201,
-    before_lock=storing_images("image", max_bytes=MAX_EMOJI_BYTES),
     body_bytes=IMAGE_BODY_BYTES,
     retry=refetch(Emoji, get_guild_emoji),
 )

@@ -1,28 +1,26 @@
 """Stores the images of users, guilds, roles and channels."""
 
 import sys
-from collections.abc import AsyncGenerator, AsyncIterator, Callable
-from contextlib import asynccontextmanager
-from contextvars import ContextVar
-from operator import attrgetter
-from typing import Any, NamedTuple
+from collections.abc import AsyncIterator
+from functools import partial
+from typing import NamedTuple
 
 from msgspec.structs import replace
 
 from hearth.actions.messages.files.quotas import charge_recent_bytes, require_storage_quota
 from hearth.core.commits import Entity
-from hearth.core.errors import ApiError, invalid_form
+from hearth.core.errors import invalid_form
 from hearth.core.messages.files.assets import Asset
 from hearth.core.messages.files.blobs import Blob
 from hearth.core.messages.files.cdn_urls import DEFAULT_AVATAR_PATH, asset_keys, parse_cdn_url
 from hearth.core.messages.files.image_processor import InvalidImageError
 from hearth.core.messages.files.images import data_uri_size, parse_data_uri, sniff_image_type
 from hearth.core.messages.files.media_headers import MediaInfo
-from hearth.core.operations import Preparation
 from hearth.core.ports.errors import StorageError
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import Scope
 from hearth.util.fair_queue import FairQueue
+from hearth.util.outside_lock import outside_lock
 
 MAX_ASSET_BYTES = 8 << 20
 """Maximum size of an avatar, icon, banner or splash."""
@@ -35,10 +33,6 @@ IMAGE_BODY_BYTES = 12 << 20
 
 _decodings = FairQueue(sys.maxsize, per_person=1)
 """Decoding a data URI takes the event loop, so each person's images go one after another."""
-
-_Stored = tuple[Blob, MediaInfo] | ApiError
-
-_stored_early = ContextVar[dict[str, _Stored]]("stored_early")
 
 
 async def as_chunks(data: bytes) -> AsyncIterator[bytes]:
@@ -74,12 +68,14 @@ async def store_image(
     runtime: Runtime, field: str, data_uri: str, max_bytes: int = MAX_ASSET_BYTES, *, sender_id: int
 ) -> tuple[Blob, MediaInfo]:
     """Store the image of a data URI without its metadata; reject other data, naming `field`."""
-    _check_size(field, data_uri, max_bytes)  # Before any wait, because the caller may hold a lock.
-    stored = _stored_early.get({}).get(field)
-    if stored is not None:
-        if isinstance(stored, ApiError):
-            raise stored
-        return stored
+    _check_size(field, data_uri, max_bytes)  # A refusal needs no turn.
+    store = partial(_decode_and_store, runtime, field, data_uri, max_bytes, sender_id)
+    return await outside_lock(("image", field), store)
+
+
+async def _decode_and_store(
+    runtime: Runtime, field: str, data_uri: str, max_bytes: int, sender_id: int
+) -> tuple[Blob, MediaInfo]:
     async with _decodings.turn():
         data = decode_image(field, data_uri, max_bytes)
         await charge_recent_bytes(runtime, sender_id, len(data))
@@ -89,40 +85,6 @@ async def store_image(
             raise invalid_form(((field,), "IMAGE_INVALID", str(bad))) from None
         except StorageError as error:
             raise error.to_api_error() from error
-
-
-def storing_images(
-    *fields: str,
-    max_bytes: int = MAX_ASSET_BYTES,
-    sender: Callable[[Any], int] = attrgetter("caller.user_id"),
-) -> Preparation:
-    """Return a `before_lock` that stores the images in these fields, for `store_image` to return.
-
-    An animation can wait many seconds for a worker. Errors are kept for the handler, whose own
-    checks come first.
-    """
-
-    @asynccontextmanager
-    async def prepare(scope: Scope, body: object) -> AsyncGenerator[None]:
-        stored: dict[str, _Stored] = {}
-        for field in fields:
-            data_uri = getattr(body, field)
-            if not (isinstance(data_uri, str) and data_uri):
-                continue
-            try:
-                stored[field] = await store_image(
-                    scope.runtime, field, data_uri, max_bytes, sender_id=sender(scope)
-                )
-            except ApiError as error:
-                stored[field] = error
-        token = _stored_early.set(stored)
-        try:
-            yield
-        finally:
-            _stored_early.reset(token)
-            stored.clear()  # Tasks that the handler has started keep a copy of the context.
-
-    return prepare
 
 
 class ImageChange(NamedTuple):

@@ -13,6 +13,7 @@ fail if it has changed.
 
 import hashlib
 from contextlib import suppress
+from functools import partial
 from typing import NamedTuple, cast
 
 from msgspec.structs import replace
@@ -56,6 +57,7 @@ from hearth.runtime.follow_ups import follow_up
 from hearth.runtime.languages import load_locale
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import Params, PublicScope, Scope, SystemUserScope
+from hearth.util.outside_lock import outside_lock
 
 MFA_TICKET_TTL_S = 300
 
@@ -301,6 +303,10 @@ async def reauthenticate(scope: Scope, password: str | None, *, field: str = "pa
     if password and is_valid_proof(scope, password):
         await require_active_session(scope)
         return
+    await outside_lock("password", partial(_require_password, scope, password, field))
+
+
+async def _require_password(scope: Scope, password: str | None, field: str) -> None:
     caller_id = scope.caller.user_id
     attempt = await begin_attempt(scope, f"@{caller_id}", caller_id)
     credential = await scope.runtime.metadata.credential(caller_id)

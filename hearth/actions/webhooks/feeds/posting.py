@@ -1,7 +1,6 @@
 """Posts a feed's entries through its webhook."""
 
-from collections.abc import AsyncGenerator
-from contextlib import asynccontextmanager, suppress
+from contextlib import suppress
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -9,7 +8,7 @@ from msgspec.structs import replace
 from hearth.actions.messages.create import compose_message, store_message
 from hearth.actions.messages.system_messages import find_by_step_nonce, step_nonce
 from hearth.actions.threads.forum_posts import compose_post, publish_post
-from hearth.actions.webhooks.avatars import prepare_resize, resize_avatar
+from hearth.actions.webhooks.avatars import resize_avatar
 from hearth.actions.webhooks.scopes import WebhookScope, require_webhook
 from hearth.core.errors import UNAUTHORIZED, ApiError
 from hearth.core.guilds.channels import FORUM_TYPES
@@ -88,13 +87,7 @@ async def post_feed_entry(scope: FeedScope, body: FeedPost) -> None:
     runtime.webhooks.record_use(webhook.id, runtime.wall_ms())
 
 
-@asynccontextmanager
-async def _resizing_icon(scope: FeedScope, body: FeedIcon) -> AsyncGenerator[None]:
-    await prepare_resize(scope.runtime, body.blob)
-    yield
-
-
-@operation(lock="call", before_lock=_resizing_icon)
+@operation(lock="call")
 async def set_feed_avatar(scope: FeedScope, body: FeedIcon) -> None:
     """Give a new feed its site's icon, unless a manager has chosen an avatar."""
     if scope.webhook.avatar:
