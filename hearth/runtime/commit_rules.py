@@ -9,7 +9,9 @@ from contextlib import asynccontextmanager
 from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.events import AuditLogEntryCreate, ChannelUpdate
 from hearth.core.guilds.members import Member
+from hearth.core.moderation.undo.models import DeletedChannel
 from hearth.core.oauth.integrations import Integration
+from hearth.core.threads.models import ThreadCount
 from hearth.core.voice.voice_rooms import derive_voice_rooms, with_moderated_fields
 from hearth.runtime.admissions import greeting_steps
 from hearth.runtime.change import Change
@@ -79,6 +81,17 @@ async def _update_role_menus(runtime: Runtime, change: Change) -> None:
             )
 
 
+async def _recheck_linked_answers(runtime: Runtime, change: Change) -> None:
+    """Follow the deletion, restoration or import of a post, which may be another one's answer."""
+    guild_id = change.aggregate.id
+    comes_or_goes = any(isinstance(each, Channel | DeletedChannel) for each in change.removed)
+    is_import = change.call is None and any(
+        type(each) is ThreadCount for each in (*change.save, *change.store_only)
+    )
+    if (comes_or_goes or is_import) and await runtime.metadata.has_linked_posts(guild_id):
+        change.job_steps.append(Step("recheck_linked_answers", {"guild_id": guild_id}))
+
+
 async def _add_audit_entries(runtime: Runtime, change: Change) -> None:
     if call := change.call:
         change.save = [*change.save, *call.audit_entries]
@@ -129,6 +142,7 @@ COMMIT_RULES: Sequence[Callable[[Runtime, Change], Awaitable[None]]] = (
     # The rest needs the final members and channels.
     _greet_members,
     _update_role_menus,
+    _recheck_linked_answers,
     notify_affected_users,
     _add_audit_entries,
     _update_voice_rooms,

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 
 import msgspec
 from msgspec import UNSET
+from msgspec.structs import replace
 
 from hearth.actions.messages.consumers.search import prepare_search
 from hearth.actions.messages.indexing.lifecycle import clear_shards
@@ -21,7 +22,7 @@ from hearth.core.errors import INDEX_NOT_READY, MISSING_ACCESS, ApiError
 from hearth.core.guilds.channels import FORUM_TYPES, Channel
 from hearth.core.messages.log import MessageMarks
 from hearth.core.messages.models import Message
-from hearth.core.messages.search.index import SearchIndex, build_criteria
+from hearth.core.messages.search.index import MAX_RESULTS, SearchIndex, build_criteria
 from hearth.core.messages.search.models import (
     ChannelSearchQuery,
     FoundMessageObject,
@@ -37,7 +38,7 @@ from hearth.core.threads.events import render_thread
 from hearth.core.threads.models import own_memberships
 from hearth.runtime.dispatch import dispatch_to_all
 from hearth.runtime.runtime import Runtime
-from hearth.runtime.scopes import GuildScope, MessageScope, OperatorScope, SystemScope
+from hearth.runtime.scopes import ChannelScope, GuildScope, MessageScope, OperatorScope, SystemScope
 
 RETRY_AFTER_S = 5
 
@@ -115,6 +116,23 @@ async def channel_search(scope: MessageScope, query: ChannelSearchQuery) -> Sear
     index = await _require_index(scope)
     scope.require(P.READ_MESSAGE_HISTORY)
     return await _search(scope, index, query, [scope.channel.id])
+
+
+async def find_threads_by_text(scope: ChannelScope, text: str) -> dict[int, int]:
+    """Return the newest matching message by thread, or nothing if the caller can't search now."""
+    try:
+        index = await _require_index(scope)
+        scope.require(P.READ_MESSAGE_HISTORY)
+        thread_ids = await _visible_thread_ids(scope, [scope.channel])
+        query = ChannelSearchQuery(content=text)
+        if (criteria := build_criteria(query, [scope.aggregate.id], thread_ids)) is None:
+            return {}
+        hits = await index.find(replace(criteria, limit=MAX_RESULTS))
+    except ApiError as exc:
+        if exc.error is INDEX_NOT_READY or not can_read_content(scope):
+            return {}
+        raise
+    return dict(reversed(hits.found))
 
 
 async def _require_index(scope: GuildScope) -> SearchIndex:

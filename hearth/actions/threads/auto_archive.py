@@ -4,6 +4,7 @@ from contextlib import suppress
 
 from hearth.actions.messages.consumers.unread import catch_up
 from hearth.actions.messages.thread_activity import as_archived
+from hearth.actions.threads.answers import summarize_older_posts
 from hearth.core.errors import UNAUTHORIZED, ApiError
 from hearth.core.guilds.channels import Channel
 from hearth.core.ids import created_ms
@@ -21,9 +22,10 @@ BATCH_SIZE = 100
 
 
 async def maintain_threads(runtime: Runtime) -> None:
-    """Free the memory of archived threads, and archive idle ones."""
+    """Free the memory of archived threads, archive idle ones, and summarize older posts."""
     runtime.archived_threads.unload([a for a in runtime.aggregates.values() if runtime.leads(a.id)])
     await archive_idle(runtime)
+    await summarize_older_posts(runtime)
 
 
 # On a crash: a job repeats the step.

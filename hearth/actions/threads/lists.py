@@ -1,6 +1,9 @@
-"""Lists of active and archived threads, and the search by name (Discord reference, "Threads")."""
+"""Lists of active and archived threads, and their search (Discord reference, "Threads")."""
+
+from msgspec import UNSET
 
 from hearth.actions.messages.consumers.unread import catch_up
+from hearth.actions.messages.search import find_threads_by_text, render_hits
 from hearth.actions.threads.forum_posts import first_messages
 from hearth.core.errors import WRONG_CHANNEL_TYPE, ApiError
 from hearth.core.guilds.channels import FORUM_TYPES, ChannelType
@@ -16,10 +19,12 @@ from hearth.core.threads.models import (
     JoinedQuery,
     Thread,
     ThreadFilter,
+    ThreadObject,
     ThreadSearchQuery,
     ThreadsObject,
     own_memberships,
 )
+from hearth.core.users.models import UserObject, user_json
 from hearth.runtime.scopes import ChannelScope, GuildScope
 
 THREAD_PARENT_TYPES = frozenset(
@@ -82,10 +87,11 @@ async def list_my_private_archived_threads(
     rate=Rate(30, per=10),
 )
 async def thread_search(scope: ChannelScope, query: ThreadSearchQuery) -> FoundPostsObject:
-    """Search the threads of a channel that the caller can see, by name and tags.
+    """Search the threads of a channel that the caller can see, by name, text, tags and status.
 
-    In a forum, pinned posts come first, and the response includes the first messages.
+    In a forum, pinned posts come first, and the response has the first messages and users.
     """
+    matches = await find_threads_by_text(scope, query.text) if query.text else {}
     in_forum = scope.channel.type in FORUM_TYPES
     sees_all = scope.member is None or can_view_private_threads(
         scope.snapshot, scope.member, scope.channel
@@ -97,25 +103,43 @@ async def thread_search(scope: ChannelScope, query: ThreadSearchQuery) -> FoundP
         archived=query.archived,
         before=query.max_id,
         after=query.min_id,
-        name=query.name or "",
+        name=query.name or query.text or "",
+        any_name_ids=list(matches),
+        status=query.status,
         tags=tuple(query.tag or ()),
         all_tags=(query.tag_setting or scope.channel.default_tag_setting) == "match_all",
         pinned_first=in_forum,
         sort_by="last_message_time" if query.sort_by == "relevance" else query.sort_by,
         ascending=query.sort_order == "asc",
     )
-    page = await _load_page(scope, criteria, query.limit, query.offset)
-    total = query.offset + len(page.threads)
-    if page.has_more or (query.offset and not page.threads):
-        total = await scope.runtime.metadata.count_threads(criteria)
+    if query.similar_to is not None:
+        ids = await scope.runtime.metadata.find_similar_threads(criteria, query.similar_to)
+        page = await _load_ranked_page(scope, ids[query.offset :], query.limit)
+        total = len(ids)
+    else:
+        page = await _load_page(scope, criteria, query.limit, query.offset)
+        total = query.offset + len(page.threads)
+        if page.has_more or (query.offset and not page.threads):
+            total = await scope.runtime.metadata.count_threads(criteria)
     result = FoundPostsObject(
         threads=page.threads, members=page.members, has_more=page.has_more, total_results=total
     )
+    page_ids = [int(thread.id) for thread in page.threads]
+    if query.text:
+        hits = await render_hits(scope, [(id, matches[id]) for id in page_ids if id in matches])
+        result.matching_messages = [message for (message,) in hits]
     if in_forum:
-        result.first_messages = await first_messages(
-            scope, [int(thread.id) for thread in page.threads]
-        )
+        result.first_messages = await first_messages(scope, page_ids)
+        result.users = await _load_card_users(scope, page.threads)
     return result
+
+
+async def _load_card_users(scope: ChannelScope, posts: list[ThreadObject]) -> list[UserObject]:
+    """Return the authors of some posts and of their last replies, without webhooks."""
+    ids = {int(post.owner_id) for post in posts}
+    ids |= {int(post.last_reply.author_id) for post in posts if post.last_reply is not UNSET}
+    await scope.runtime.load_users(ids)
+    return [user_json(user) for user in map(scope.runtime.cached_user, sorted(ids)) if user]
 
 
 def _limiting_sponsor(scope: ChannelScope) -> int | None:
@@ -148,10 +172,21 @@ async def _load_page(
 ) -> ThreadsObject:
     await catch_up(scope.runtime)
     threads = await scope.runtime.metadata.find_threads(criteria, limit + 1, offset)
+    return await _render_page(scope, threads[:limit], has_more=len(threads) > limit)
+
+
+async def _load_ranked_page(scope: ChannelScope, ids: list[int], limit: int) -> ThreadsObject:
+    await catch_up(scope.runtime)
+    threads = await scope.runtime.metadata.threads(scope.guild.id, ids[:limit])
+    threads.sort(key=lambda thread: ids.index(thread.channel.id))
+    return await _render_page(scope, threads, has_more=len(ids) > limit)
+
+
+async def _render_page(
+    scope: ChannelScope, threads: list[Thread], *, has_more: bool
+) -> ThreadsObject:
     await scope.runtime.log.load_heads([thread.channel.id for thread in threads])
-    return _render_threads(
-        scope, _filter_visible(scope, threads[:limit]), has_more=len(threads) > limit
-    )
+    return _render_threads(scope, _filter_visible(scope, threads), has_more=has_more)
 
 
 def _filter_visible(scope: GuildScope, threads: list[Thread]) -> list[Thread]:

@@ -66,9 +66,14 @@ def thread_audit(before: Channel | None, after: Channel | None) -> AuditDraft:
     if before is None or after is None:
         action = AuditAction.THREAD_DELETE if before else AuditAction.THREAD_CREATE
     tags = FieldChange("applied_tags", _tag_ids(before), _tag_ids(after))
-    return AuditDraft(
-        action, thread.id, [*diff_fields(before, after, AUDITED_FIELDS), tags], channel=thread
-    )
+    answer = FieldChange("answer_id", _answer_id(before), _answer_id(after))
+    changes = [*diff_fields(before, after, AUDITED_FIELDS), tags, answer]
+    return AuditDraft(action, thread.id, changes, channel=thread)
+
+
+def _answer_id(post: Channel | None) -> str | None:
+    answer_id = post and (post.answer_id or post.answer_post_id)
+    return str(answer_id) if answer_id else None
 
 
 def _tag_ids(post: Channel | None) -> list[str] | None:

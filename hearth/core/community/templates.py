@@ -76,6 +76,8 @@ class TemplateChannel(Struct, gc=False, kw_only=True):
     """The encryption mode of a voice channel, if it was set. A Hearth extension."""
     creates_rooms: bool | UnsetType = UNSET
     """True if joining the voice channel creates a voice room. A Hearth extension."""
+    questions: bool | UnsetType = UNSET
+    """True if the forum's posts are questions. A Hearth extension."""
 
 
 class TemplateGuild(Struct, gc=False, kw_only=True):

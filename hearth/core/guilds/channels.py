@@ -79,6 +79,7 @@ CHANNEL_SETTINGS = (
     Setting("default_sort_order", FORUM_TYPES),
     Setting("default_forum_layout", FORUM_TYPES),
     Setting("default_tag_setting", FORUM_TYPES),
+    Setting("questions", FORUM_TYPES),
 )
 """The plain settings of channels. docs/develop/recipes.md has the steps for a new one."""
 
@@ -202,6 +203,12 @@ class Channel(Struct, frozen=True, gc=False, kw_only=True):
     """When a thread's title was written, or 0 if its channel wasn't bridged then."""
     creates_rooms: bool = False
     temporary: Temporary | None = None
+    questions: bool = False
+    """Whether a forum's posts are questions, which can have an answer."""
+    answer_id: int | None = None
+    """The reply that is marked as a post's answer. `ThreadCount.solved` says whether it exists."""
+    answer_post_id: int | None = None
+    """Like `answer_id`, if another post is the answer. Some readers may not see that post."""
 
     @property
     def is_thread(self) -> bool:
@@ -287,6 +294,8 @@ class ChannelObject(Struct, gc=False, kw_only=True):
     """True if a user who joins this voice channel gets a voice room instead."""
     temporary: VoiceRoomObject | UnsetType = UNSET
     """Present in a voice room, which is deleted with its messages once it is empty."""
+    questions: bool | UnsetType = UNSET
+    """True if the posts of this forum are questions, which can have an answer."""
 
 
 def channel_object(
@@ -353,6 +362,7 @@ def channel_object(
         rendered.default_sort_order = channel.default_sort_order
         rendered.default_forum_layout = channel.default_forum_layout or 0
         rendered.default_tag_setting = channel.default_tag_setting or "match_some"
+        rendered.questions = channel.questions or UNSET
     return rendered
 
 
@@ -421,6 +431,8 @@ class ChannelFields(Form, kw_only=True):
     """Whether a voice channel's calls are end-to-end encrypted. A Hearth extension."""
     creates_rooms: bool | UnsetType | None = UNSET
     """Whether joining a voice channel creates a voice room. A Hearth extension."""
+    questions: bool | UnsetType | None = UNSET
+    """Whether a forum's posts are questions, which can have an answer. A Hearth extension."""
 
     def values(self) -> dict[str, Any]:
         """Return the requested fields of `Channel`.

@@ -135,6 +135,9 @@ class ForeignChannel(Struct, kw_only=True, omit_defaults=True):
     member_ids: list[int] = []
     """The members of a thread."""
     creates_rooms: bool = False
+    questions: bool = False
+    answer_id: int | None = None
+    answer_post_id: int | None = None
 
 
 class ForeignEmoji(Struct, kw_only=True, omit_defaults=True):

@@ -477,6 +477,11 @@ class StructureBuilder:
         candidates = {tag.id for tag in parent.available_tags}
         tags = [id for id in dict.fromkeys(thread.applied_tags) if id in candidates]
         self._losses.add("too_many_tags", name, len(tags) - MAX_APPLIED_TAGS)
+        # The post counts as solved only once its answer has arrived too.
+        answer_id = answer_post_id = None
+        if parent.type in FORUM_TYPES:
+            answer_id = valid_id(thread.answer_id)
+            answer_post_id = None if answer_id else valid_id(thread.answer_post_id)
         first_ms, now_ms = raw_ms(thread.id), raw_ms(self._future)
         begun_ms = clamp(as_timestamp_ms(state.create_timestamp) or 0, first_ms, now_ms)
         return Channel(
@@ -500,6 +505,8 @@ class StructureBuilder:
             ),
             created_at_ms=begun_ms,
             applied_tags=tuple(tags[:MAX_APPLIED_TAGS]),
+            answer_id=answer_id,
+            answer_post_id=answer_post_id,
         )
 
 

@@ -60,6 +60,8 @@ class ThreadUpdate(ThreadEvent):
     """A thread's settings changed, or it was archived or unarchived. Counters send no event."""
 
     unarchived: bool = False
+    users_only: bool = False
+    """Set if only a post's summary changed, which Discord's bots don't expect an event for."""
 
     def data(self, context: EventContext) -> Any:
         return render_thread(context, self.thread(context))

@@ -5,8 +5,10 @@ from collections.abc import Iterable
 from msgspec import UNSET, UnsetType
 
 from hearth.core.messages.models import MessageCreateForm, MessageObject
+from hearth.core.messages.search.models import FoundMessageObject
 from hearth.core.threads.forums import AppliedTags
 from hearth.core.threads.models import FoundThreadsObject, ThreadCreateBody, ThreadObject
+from hearth.core.users.models import UserObject
 from hearth.core.validation import FormProblem
 
 
@@ -35,3 +37,7 @@ class FoundPostsObject(FoundThreadsObject, gc=False, kw_only=True):
     """A page of a search. In a forum it has the first messages, except deleted ones."""
 
     first_messages: list[MessageObject] | UnsetType = UNSET
+    users: list[UserObject] | UnsetType = UNSET
+    """In a forum, the authors of the posts and of their last replies. A Hearth extension."""
+    matching_messages: list[FoundMessageObject] | UnsetType = UNSET
+    """With `text`, the newest message that matches in each thread. A Hearth extension."""

@@ -3,7 +3,7 @@
 A thread is stored as a `Channel`. `Thread` joins it with the rows that belong to it.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from typing import Annotated, Literal
 
 from msgspec import UNSET, Meta, Struct, UnsetType
@@ -41,7 +41,7 @@ class ThreadCount(Struct, frozen=True, gc=False, kw_only=True):
     """The counters of a thread. They follow the message log within a second.
 
     The message `starter_id` opens the thread and is not counted. `last_id` is the newest message
-    that was ever sent, even if it was deleted.
+    that was ever sent, even if it was deleted. The fields after it are the summary of a forum post.
     """
 
     thread_id: int
@@ -49,6 +49,23 @@ class ThreadCount(Struct, frozen=True, gc=False, kw_only=True):
     messages: int = 0
     sent: int = 0
     last_id: int = 0
+    is_summarized: bool = False
+    last_reply_id: int = 0
+    last_author_id: int = 0
+    other_reply_id: int = 0
+    """The newest reply by anyone but `last_author_id`. Unlike the asker, this is in the log."""
+    solved: bool = False
+    """Whether the post has a marked answer that exists."""
+
+    @property
+    def is_post(self) -> bool:
+        """Whether the thread shares its ID with its first message."""
+        return self.starter_id == self.thread_id
+
+    @property
+    def summary(self) -> tuple[int, int, bool, bool]:
+        """What clients see of a post's summary."""
+        return self.last_reply_id, self.last_author_id, self.other_reply_id != 0, self.solved
 
 
 class Thread(Struct, frozen=True, gc=False, eq=False):
@@ -57,6 +74,14 @@ class Thread(Struct, frozen=True, gc=False, eq=False):
     channel: Channel
     members: dict[int, ThreadMember]
     count: ThreadCount
+
+    @property
+    def is_replied(self) -> bool:
+        """Whether anyone but its author has a reply in a post. `_REPLIED` says the same in SQL."""
+        count = self.count
+        if not count.is_summarized:
+            return count.is_post and count.messages > 0
+        return count.other_reply_id != 0 or count.last_author_id not in (0, self.channel.owner_id)
 
     @property
     def active_at_ms(self) -> int:
@@ -119,6 +144,13 @@ class ThreadMetadataObject(Struct, gc=False, kw_only=True):
     invitable: bool | UnsetType = UNSET
 
 
+class LastReplyObject(Struct, gc=False, kw_only=True):
+    """The newest reply in a post. Its author can be a webhook."""
+
+    id: str
+    author_id: str
+
+
 class ThreadObject(Struct, gc=False, kw_only=True):
     """A thread in responses and events. `member` is the reader, if the reader has joined."""
 
@@ -139,6 +171,14 @@ class ThreadObject(Struct, gc=False, kw_only=True):
     applied_tags: list[str] | UnsetType = UNSET
     member: ThreadMemberObject | UnsetType = UNSET
     newly_created: bool | UnsetType = UNSET
+    last_reply: LastReplyObject | UnsetType = UNSET
+    """Present in a forum post with replies. A Hearth extension, like the following fields."""
+    replied: bool | UnsetType = UNSET
+    """True if anyone but the post's author has replied."""
+    solved: bool | UnsetType = UNSET
+    """True if the post has an answer."""
+    answer_id: str | UnsetType = UNSET
+    """The reply that solves the post. If another post does, only get_post_answer names it."""
 
 
 def thread_object(
@@ -148,6 +188,11 @@ def thread_object(
     channel, count, membership = thread.channel, thread.count, thread.members.get(reader_id)
     last_id = last_id or count.last_id
     created_at_ms = channel.created_at_ms or created_ms(channel.id)
+    last_reply = UNSET
+    if count.last_reply_id:
+        last_reply = LastReplyObject(
+            id=str(count.last_reply_id), author_id=str(count.last_author_id)
+        )
     return ThreadObject(
         id=str(channel.id),
         type=channel.type,
@@ -172,6 +217,10 @@ def thread_object(
         last_pin_timestamp=UNSET if last_pin_ms is None else timestamp(last_pin_ms),
         applied_tags=[str(tag_id) for tag_id in channel.applied_tags] or UNSET,
         member=UNSET if membership is None else thread_member_object(membership),
+        last_reply=last_reply,
+        replied=thread.is_replied or UNSET,
+        solved=count.solved or UNSET,
+        answer_id=str(channel.answer_id) if count.solved and channel.answer_id else UNSET,
     )
 
 
@@ -248,7 +297,11 @@ class ThreadMembersQuery(ThreadMemberQuery, kw_only=True):
     limit: Annotated[int, Meta(ge=1, le=100)] | None = None
 
 
-class ThreadSearchQuery(Struct, kw_only=True):
+PostStatus = Literal["unanswered", "open", "solved"]
+"""An open post has no answer. It is also unanswered if only its author has written in it."""
+
+
+class ThreadSearchQuery(Form, kw_only=True):
     """Query parameters for thread_search. A thread's name must contain each word of `name`.
 
     Without `archived`, active and archived threads are found. `slop` has no effect, and "relevance"
@@ -268,6 +321,17 @@ class ThreadSearchQuery(Struct, kw_only=True):
     sort_order: Literal["asc", "desc"] = "desc"
     limit: Annotated[int, Meta(ge=1, le=25)] = 25
     offset: Annotated[int, Meta(ge=0, le=9975)] = 0
+    status: PostStatus | None = None
+    """Only posts in this state. A Hearth extension, like the following parameters."""
+    text: Annotated[str, Meta(max_length=100)] | None = None
+    """Like `name`, but a thread is also found if one of its messages has the words."""
+    similar_to: Annotated[str, Meta(max_length=100)] | None = None
+    """Only threads whose names share words with this title, the most similar first."""
+
+    def problems(self) -> Iterable[FormProblem]:
+        """Check that there is only one text to search for."""
+        if self.name and self.text:
+            yield ("text",), "BASE_TYPE_CHOICES", "Give either name or text."
 
 
 class ThreadFilter(Struct, frozen=True, kw_only=True):
@@ -291,3 +355,6 @@ class ThreadFilter(Struct, frozen=True, kw_only=True):
     sort_by: str = "archive_time"
     ascending: bool = False
     pinned_first: bool = False
+    status: PostStatus | None = None
+    any_name_ids: Sequence[int] = ()
+    """Threads that needn't match `name`."""

@@ -17,6 +17,7 @@ from hearth.store.metadata import check, schema
 from hearth.store.metadata.damage import check_in_child
 from hearth.store.metadata.queries import consumers, dms, guilds
 from hearth.store.metadata.queries.accounts import AccountQueries, require_other_operator
+from hearth.store.metadata.queries.answers import AnswerQueries
 from hearth.store.metadata.queries.applications import ApplicationQueries
 from hearth.store.metadata.queries.archive import ArchiveQueries
 from hearth.store.metadata.queries.assets import AssetQueries
@@ -161,6 +162,7 @@ class SqlMetadataStore(
     RelationshipQueries,
     StickerQueries,
     ThreadQueries,
+    AnswerQueries,
     TemplateQueries,
     UndoQueries,
     UserLookupQueries,

@@ -122,7 +122,7 @@ def _reads(probe: Probe) -> Iterator[Action]:
     manifest, word = probe.manifest, probe.manifest.words[0]
     guild, role = f"/guilds/{manifest.guild}", manifest.roles[0]
     general, forum = f"/channels/{manifest.channels[0]}", f"/channels/{manifest.forum}"
-    regular = manifest.users["regular"]
+    regular, title = manifest.users["regular"], "+".join(manifest.words[:8])
     by_owner = {
         "community with counts": f"{guild}?with_counts=true",
         "community preview": f"{guild}/preview",
@@ -147,6 +147,11 @@ def _reads(probe: Probe) -> Iterator[Action]:
         "archived threads": f"{forum}/threads/archived/public",
         "forum page": f"{forum}/threads/search",
         "forum search": f"{forum}/threads/search?name=nothing&tag={manifest.tags[0]}",
+        "forum filter, unanswered": f"{forum}/threads/search?status=unanswered",
+        "forum filter, open": f"{forum}/threads/search?status=open",
+        "forum filter, solved": f"{forum}/threads/search?status=solved",
+        "forum search in texts": f"{forum}/threads/search?text={word}",
+        "forum search for similar posts": f"{forum}/threads/search?similar_to={title}",
         "latest messages": f"{general}/messages?limit=100",
         "old messages": f"{general}/messages?around={manifest.old_message}",
         "message count": f"{general}/messages/count?after={manifest.old_message}",

@@ -102,6 +102,10 @@ for _source in ("channels", "archived_threads"):
 
 # Search
 add("guild_search|global_search with many filters", query=FILTERS)
+for _status in ("unanswered", "open", "solved"):
+    add(f"thread_search of {_status} posts", query={"status": _status}, channel_id="{forum}")
+add("thread_search by text", query={"text": Text(5)}, channel_id="{forum}")
+add("thread_search of similar posts", query={"similar_to": Text(100)}, channel_id="{forum}")
 add("guild_search in many posts", query={"channel_id": [Many(400, "archived_threads")]})
 add("guild_search|global_search for a common word", query={"content": "{word}"}, by="busy")
 add("look_up_search_users for a common word", query={"query": "{word}"}, by="busy")

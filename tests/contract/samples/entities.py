@@ -234,6 +234,7 @@ channel = Channel(
     default_reaction_name="👍",
     default_sort_order=1,
     default_forum_layout=2,
+    questions=True,
     default_tag_setting="match_all",
 )
 everyone = Role(id=GUILD, guild_id=GUILD, name="@everyone", permissions=(1 << 53) - 1)

@@ -25,9 +25,22 @@ thread = Channel(
     archive_changed_ms=1_760_000_000_007,
     created_at_ms=1_760_000_000_006,
     applied_tags=(1, 2),
+    answer_id=933,
+    answer_post_id=920,
 )
 joined = ThreadMember(thread_id=THREAD, user_id=BOB, guild_id=GUILD, joined_at_ms=1_760_000_000_006)
-count = ThreadCount(thread_id=THREAD, starter_id=931, messages=2, sent=3, last_id=934)
+count = ThreadCount(
+    thread_id=THREAD,
+    starter_id=931,
+    messages=2,
+    sent=3,
+    last_id=934,
+    is_summarized=True,
+    last_reply_id=934,
+    last_author_id=BOB,
+    other_reply_id=933,
+    solved=True,
+)
 
 THREADS: list[Struct] = [count, joined, thread]
 CHANGED_THREADS: list[Struct] = [

@@ -37,6 +37,7 @@ LINEAR = {
     """,
     "It covers all posts of a forum, because the response has their number.": """
         thread_search tag, thread_search first page, thread_search by creation,
+        thread_search unanswered, thread_search text, thread_search similar,
         thread_search archived, thread_search no match, list_archive_sitemaps, get_archive_sitemap
     """,
     "It deletes the reactions or thread memberships of its target.": """
@@ -126,6 +127,7 @@ UNMEASURED = {
     """,
     "It is a step for one channel or community, in a situation that no case creates.": """
         cancel_retention_rules, delete_messages_of, delete_orphaned_messages, enable_expressions,
+        recheck_linked_answers, refresh_post_summaries,
         sweep_thread, delete_hidden_messages, revoke_hidden_access
     """,
     "It handles one batch of a change to more members than any case has.": """

@@ -267,6 +267,18 @@ async def a_thread(app: RoleMatrixEnv) -> dict[str, Any]:
     return {"channel_id": created["id"], "user_id": app.owner.id}
 
 
+async def a_question(app: RoleMatrixEnv) -> dict[str, Any]:
+    forum = await app.channel(type=15, questions=True)
+    post = await app.do("POST", f"/channels/{forum}/threads", name="x", message={"content": "x"})
+    reply = await app.do("POST", f"/channels/{post['id']}/messages", content="x")
+    await app.do("PUT", f"/channels/{post['id']}/answer", message_id=reply["id"])
+    return {"channel_id": post["id"], "json": {"message_id": reply["id"]}}
+
+
+async def a_solved_post(app: RoleMatrixEnv) -> dict[str, Any]:
+    return {"channel_id": (await a_question(app))["channel_id"]}
+
+
 async def a_text_for_later(app: RoleMatrixEnv) -> dict[str, Any]:
     channel = str(await app.channel())
     text = {"channel_id": channel, "scheduled_at": "2100-01-01T00:00:00Z", "content": "later"}
@@ -908,6 +920,9 @@ REST: dict[str, Row] = {
     "list_private_archived_threads": Row(in_channel(200), READ | P.MANAGE_THREADS, None, a_channel),
     "list_my_private_archived_threads": Row(in_channel(200), READ, prepare=a_channel),
     "thread_search": Row(in_channel(200), READ, prepare=a_channel),
+    "get_post_answer": Row(in_channel(200), READ, prepare=a_solved_post),
+    "set_post_answer": Row(in_channel(200), READ | P.MANAGE_THREADS, prepare=a_question),
+    "delete_post_answer": Row(in_channel(200), P.MANAGE_THREADS, prepare=a_solved_post),
     "list_thread_members": Row(in_channel(200, 200), 0, None, a_thread, {"with_member": "true"}),
     "get_thread_member": Row(in_channel(200, 200), prepare=a_thread),
     "join_thread": Row(in_channel(204, 204), prepare=a_thread),

@@ -373,6 +373,12 @@ RECIPES |= {
     "forum": result("create_guild_channel", NAMED | {"type": 15, "available_tags": [NAMED]}),
     "tag": result("get_channel", pick="available_tags.0", channel_id="{forum}"),
     "post": result("create_thread", NAMED | {"message": TEXT}, channel_id="{forum}"),
+    "help_forum": result("create_guild_channel", NAMED | {"type": 15, "questions": True}),
+    "question": result("create_thread", NAMED | {"message": TEXT}, channel_id="{help_forum}"),
+    "answer": result("create_message", TEXT, channel_id="{question}"),
+    "solved": after(
+        "question", "set_post_answer", {"message_id": "{answer}"}, channel_id="{question}"
+    ),
     # Voice and events
     "connected": joined("user", "{voice}"),
     "on_stage": joined("user", "{stage}"),

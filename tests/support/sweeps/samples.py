@@ -179,6 +179,8 @@ add("(join|leave)_thread|list_thread_members|add_thread_member", channel_id="{th
 add("(get|delete)_thread_member", channel_id="{thread}", user_id="{thread_member}")
 add("create_thread", TAGS | {"message": FORUM_UPLOAD | STICKER}, channel_id="{forum}")
 add("create_thread", {"message": TEXT | {"message_reference": FORWARD}}, channel_id="{forum}")
+add("set_post_answer", {"message_id": "{answer}"}, {"post_id": "{post}"}, channel_id="{question}")
+add("(get|delete)_post_answer", channel_id="{solved}")
 add("thread_search", query={"tag": "{tag}"}, channel_id="{forum}")
 add("follow_channel", {"webhook_channel_id": "{target}"}, channel_id="{news}")
 add("list_channel_followers", channel_id="{news}")

@@ -7,14 +7,22 @@ scan whole threads and lose `total_message_sent`. Responses wait for this consum
 be a second behind.
 """
 
+from collections.abc import Iterable
+
 from msgspec.structs import replace
 
-from hearth.core.messages.log import EntryKind, JournalRow
+from hearth.actions.messages.consumers.journal import message_keys
+from hearth.actions.messages.consumers.post_summaries import summarize_posts
+from hearth.core.messages.log import ADDITIONS, EntryKind, JournalRow
+from hearth.core.threads.events import ThreadUpdate
 from hearth.core.threads.models import ThreadCount
 from hearth.runtime.runtime import Runtime
 
+CountChange = tuple[ThreadCount, ThreadCount]
+"""A thread's counters before and after."""
 
-async def compute_counts(runtime: Runtime, rows: list[JournalRow]) -> list[ThreadCount]:
+
+async def compute_counts(runtime: Runtime, rows: list[JournalRow]) -> list[CountChange]:
     """Return the counters that these rows change."""
     channels = {entry[1] for row in rows for entry in row.entries}
     candidates = {channel for channel in channels if may_be_thread(runtime, channel)}
@@ -26,7 +34,16 @@ async def compute_counts(runtime: Runtime, rows: list[JournalRow]) -> list[Threa
         for kind, thread_id, message_id in row.entries:
             if thread_id in after:
                 after[thread_id] = _apply_entry(after[thread_id], kind, message_id)
-    return [item for item in after.values() if item != before[item.thread_id]]
+    changed = message_keys(rows, {*ADDITIONS, EntryKind.UPDATE, EntryKind.DELETE})
+    changed_ids = {thread_id for thread_id, _ in changed}
+    posts = [item for item in after.values() if item.is_post and item.thread_id in changed_ids]
+    after |= {item.thread_id: item for item in await summarize_posts(runtime, posts, changed)}
+    return pair_changed(before.values(), after.values())
+
+
+def pair_changed(before: Iterable[ThreadCount], after: Iterable[ThreadCount]) -> list[CountChange]:
+    """Return the counters that differ between two lists of the same threads."""
+    return [(old, new) for old, new in zip(before, after, strict=True) if old != new]
 
 
 def may_be_thread(runtime: Runtime, channel_id: int) -> bool:
@@ -51,13 +68,20 @@ def _apply_entry(count: ThreadCount, kind: int, message_id: int) -> ThreadCount:
     return count
 
 
-async def publish(runtime: Runtime, counts: list[ThreadCount]) -> None:
-    """Put stored counters into the snapshots of every process."""
-    aggregates: dict[int, list[ThreadCount]] = {}
-    for count in counts:
-        if (key := await runtime.aggregate_id_of(count.thread_id)) is not None:
-            aggregates.setdefault(key, []).append(count)
+async def publish(runtime: Runtime, changes: list[CountChange]) -> None:
+    """Put stored counters into the snapshots of every process, and tell users about summaries."""
+    aggregates: dict[int, list[CountChange]] = {}
+    for old, new in changes:
+        if (key := await runtime.aggregate_id_of(new.thread_id)) is not None:
+            aggregates.setdefault(key, []).append((old, new))
     for key, changed in aggregates.items():
         aggregate = await runtime.load_aggregate(key)
-        if aggregate.snapshot is not None:
-            runtime.publish(aggregate, changed)
+        outdated = [old for old, new in changed if old.summary != new.summary]
+        # An event needs its thread in memory. First summaries come in thousands, so they load none.
+        await runtime.archived_threads.load(
+            aggregate, *(old.thread_id for old in outdated if old.is_summarized)
+        )
+        if (snapshot := aggregate.snapshot) is not None:
+            ids = [old.thread_id for old in outdated if snapshot.thread(old.thread_id)]
+            events = [ThreadUpdate(id, users_only=True) for id in ids]
+            runtime.publish(aggregate, [new for _, new in changed], events=events)

@@ -82,9 +82,10 @@ async def _process_batch(runtime: Runtime) -> tuple[int, bool]:
         if rows := batch.rows:
             save, delete = await derive(runtime, rows)
             await runtime.load.yield_if_due(low_priority=False)
-            counts = await thread_counts.compute_counts(runtime, rows)
+            changes = await thread_counts.compute_counts(runtime, rows)
+            counts = [new for _, new in changes]
             await save_cursors(runtime, NAME, batch.cursors, [*save, *counts], delete)
-            await thread_counts.publish(runtime, counts)
+            await thread_counts.publish(runtime, changes)
     return len(rows), batch.has_more
 
 

@@ -10,6 +10,7 @@ from hearth.core.ids import EPOCH_MS, first_id
 from hearth.core.messages.search.titles import TitleCriteria
 from hearth.core.text.words import PHRASE_BREAK, fold, search_terms, signed_words
 from hearth.core.threads.models import PINNED, Thread, ThreadCount, ThreadFilter, ThreadMember
+from hearth.core.threads.similarity import rank_similar
 from hearth.store.metadata.base import BaseQueries, in_partitions
 from hearth.store.metadata.name_search import name_condition
 from hearth.store.metadata.queries.channels import CHANNELS, IS_DELETED, IS_THREAD, is_hidden_sql
@@ -24,6 +25,16 @@ THREAD_COUNTS = Table(
 _JOINED = "EXISTS (SELECT 1 FROM thread_members WHERE thread_id = channels.id AND user_id = ?)"
 _LAST_ID = "coalesce((SELECT last_id FROM thread_counts WHERE thread_id = channels.id), 0)"
 _SENT_AFTER = "id IN (SELECT thread_id FROM thread_counts WHERE last_id > ?)"
+_REPLIED = (
+    "CASE WHEN is_summarized = 0 THEN messages > 0"
+    " ELSE other_reply_id <> 0 OR last_author_id NOT IN (0, channels.owner_id) END"
+)
+_HAS_COUNT = "EXISTS (SELECT 1 FROM thread_counts WHERE thread_id = channels.id AND"
+_STATUSES = {
+    "solved": f"{_HAS_COUNT} solved = 1)",
+    "open": f"NOT {_HAS_COUNT} solved = 1)",
+    "unanswered": f"NOT {_HAS_COUNT} (solved = 1 OR {_REPLIED}))",
+}
 # `>> 22` and `<< 22` convert between IDs and milliseconds (core/ids.py).
 _ORDERS = {
     "archive_time": "archive_changed_ms",
@@ -68,6 +79,8 @@ def _filter_sql(connection: SqlConnection, criteria: ThreadFilter) -> tuple[str,
         if value is not None:
             conditions.append(condition)
             parameters.append(value)
+    if criteria.status:
+        conditions.append(_STATUSES[criteria.status])
     if criteria.tags:
         has = "replace(replace(applied_tags, '[', ','), ']', ',') LIKE ?"
         joined = (" AND " if criteria.all_tags else " OR ").join([has] * len(criteria.tags))
@@ -82,7 +95,13 @@ def _filter_sql(connection: SqlConnection, criteria: ThreadFilter) -> tuple[str,
         connection, signed_words(criteria.name), "name", id="id",
         source=f"FROM channels {where}", parameters=parameters,
     )  # fmt: skip
-    return f"{where} AND {name_clause} AND {sign_clause}", [*parameters, *values, *signs]
+    matches = f"{name_clause} AND {sign_clause}"
+    parameters += [*values, *signs]
+    if criteria.any_name_ids:
+        among, ids = connection.in_condition("+id", criteria.any_name_ids)
+        matches = f"(({matches}) OR {among})"
+        parameters.append(ids)
+    return f"{where} AND {matches}", parameters
 
 
 def _strip_separators(name_words: str) -> str:
@@ -125,6 +144,16 @@ class ThreadQueries(BaseQueries):
             return assemble_threads(connection, rows)
 
         return await self._database.read(read, consistent=True)
+
+    async def find_similar_threads(self, criteria: ThreadFilter, title: str) -> list[int]:
+        """Return the IDs of the matching threads whose names resemble a title, best first."""
+
+        def read(connection: SqlConnection) -> list[int]:
+            where, parameters = _filter_sql(connection, criteria)
+            rows = connection.bulk(["id", "name_words"], f"FROM channels {where}", parameters)
+            return rank_similar(title, [(row[0], row[1]) for row in rows])
+
+        return await self._database.read(read)
 
     async def find_titles(self, criteria: TitleCriteria, limit: int) -> list[int]:
         """Return the IDs of the first threads whose names match a message search."""

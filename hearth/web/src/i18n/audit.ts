@@ -223,6 +223,8 @@ export const audit = texts("audit", {
     default_auto_archive_duration: "Archive threads after",
     default_thread_rate_limit_per_user: "Slowmode in new threads",
     applied_tags: "Tags",
+    answer_id: "Answer",
+    questions: "Questions and answers",
     available_tags: "Tags",
     default_reaction_emoji: "Default reaction",
     default_sort_order: "Default sort order",

@@ -44,6 +44,8 @@ export const forums = texts("forums", {
     noEmoji: "Remove emoji",
     otherEmoji: "Choose another emoji",
     duplicate: "Two tags have the same name. Rename one of them.",
+    questions: "Questions and answers",
+    questionsHint: "The author of a post or a moderator can mark its answer. Members can filter for unanswered, open and solved posts.",
     requireTag: "Require a tag",
     requireHint: "Each new post needs at least one tag.",
     requireNeeds: "First add a tag that everyone can set.",

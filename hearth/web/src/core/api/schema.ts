@@ -20,6 +20,8 @@ export type AllowedMentions = { parse?: Array<"users" | "roles" | "everyone"> | 
 
 export type AnswerCountObject = { id: number; count: number; me_voted: boolean };
 
+export type AnswerPut = { message_id?: string | number | null; post_id?: string | number | null };
+
 export type AnswersObject = { onboarding_responses: Array<string> };
 
 export type AnswersPut = { onboarding_responses: Array<string | number> };
@@ -160,15 +162,15 @@ export type ChannelArchiveObject = { apps: boolean; invite: boolean };
 
 export type ChannelChoice = { id: string; name: string };
 
-export type ChannelCreateForm = { type?: 0 | 2 | 4 | 5 | 13 | 15 | 16 | null; position?: number | null; topic?: string | null; nsfw?: boolean | null; rate_limit_per_user?: number | null; bitrate?: number | null; user_limit?: number | null; parent_id?: string | number | null; permission_overwrites?: Array<OverwriteRequest> | null; rtc_region?: string | null; video_quality_mode?: 1 | 2 | null; default_auto_archive_duration?: 60 | 1440 | 4320 | 10080 | null; default_thread_rate_limit_per_user?: number | null; available_tags?: Array<TagRequest> | null; default_reaction_emoji?: EmojiChoice | null; default_sort_order?: 0 | 1 | null; default_forum_layout?: 0 | 1 | 2 | null; default_tag_setting?: "match_some" | "match_all" | null; flags?: string | number | null; link_previews?: boolean | null; voice_encryption?: "off" | "preferred" | "required" | null; creates_rooms?: boolean | null; name: string };
+export type ChannelCreateForm = { type?: 0 | 2 | 4 | 5 | 13 | 15 | 16 | null; position?: number | null; topic?: string | null; nsfw?: boolean | null; rate_limit_per_user?: number | null; bitrate?: number | null; user_limit?: number | null; parent_id?: string | number | null; permission_overwrites?: Array<OverwriteRequest> | null; rtc_region?: string | null; video_quality_mode?: 1 | 2 | null; default_auto_archive_duration?: 60 | 1440 | 4320 | 10080 | null; default_thread_rate_limit_per_user?: number | null; available_tags?: Array<TagRequest> | null; default_reaction_emoji?: EmojiChoice | null; default_sort_order?: 0 | 1 | null; default_forum_layout?: 0 | 1 | 2 | null; default_tag_setting?: "match_some" | "match_all" | null; flags?: string | number | null; link_previews?: boolean | null; voice_encryption?: "off" | "preferred" | "required" | null; creates_rooms?: boolean | null; questions?: boolean | null; name: string };
 
-export type ChannelObject = { id: string; type: number; guild_id: string; name: string; position: number; parent_id: string | null; permission_overwrites: Array<OverwriteObject>; nsfw: boolean; flags: number; topic?: string | null; last_message_id?: string | null; last_pin_timestamp?: string | null; rate_limit_per_user?: number; default_auto_archive_duration?: number; default_thread_rate_limit_per_user?: number; bitrate?: number; user_limit?: number; rtc_region?: string | null; video_quality_mode?: number; available_tags?: Array<TagObject>; default_reaction_emoji?: EmojiChoiceObject | null; default_sort_order?: number | null; default_tag_setting?: "match_some" | "match_all"; default_forum_layout?: number; member_list_id?: string; link_previews?: boolean; voice_encryption?: "off" | "required"; archive?: ChannelArchiveObject; bridged?: boolean; creates_rooms?: boolean; temporary?: VoiceRoomObject };
+export type ChannelObject = { id: string; type: number; guild_id: string; name: string; position: number; parent_id: string | null; permission_overwrites: Array<OverwriteObject>; nsfw: boolean; flags: number; topic?: string | null; last_message_id?: string | null; last_pin_timestamp?: string | null; rate_limit_per_user?: number; default_auto_archive_duration?: number; default_thread_rate_limit_per_user?: number; bitrate?: number; user_limit?: number; rtc_region?: string | null; video_quality_mode?: number; available_tags?: Array<TagObject>; default_reaction_emoji?: EmojiChoiceObject | null; default_sort_order?: number | null; default_tag_setting?: "match_some" | "match_all"; default_forum_layout?: number; member_list_id?: string; link_previews?: boolean; voice_encryption?: "off" | "required"; archive?: ChannelArchiveObject; bridged?: boolean; creates_rooms?: boolean; temporary?: VoiceRoomObject; questions?: boolean };
 
 export type ChannelOverrideObject = { channel_id: string; message_notifications: number; muted: boolean; mute_config: MuteConfig | null; collapsed: boolean; flags: number };
 
 export type ChannelOverridePatch = { message_notifications?: number | null; muted?: boolean | null; mute_config?: MuteConfigPut | null; collapsed?: boolean | null; flags?: number | null };
 
-export type ChannelPatch = { type?: 0 | 2 | 4 | 5 | 13 | 15 | 16 | null; position?: number | null; topic?: string | null; nsfw?: boolean | null; rate_limit_per_user?: number | null; bitrate?: number | null; user_limit?: number | null; parent_id?: string | number | null; permission_overwrites?: Array<OverwriteRequest> | null; rtc_region?: string | null; video_quality_mode?: 1 | 2 | null; default_auto_archive_duration?: 60 | 1440 | 4320 | 10080 | null; default_thread_rate_limit_per_user?: number | null; available_tags?: Array<TagRequest> | null; default_reaction_emoji?: EmojiChoice | null; default_sort_order?: 0 | 1 | null; default_forum_layout?: 0 | 1 | 2 | null; default_tag_setting?: "match_some" | "match_all" | null; flags?: string | number | null; link_previews?: boolean | null; voice_encryption?: "off" | "preferred" | "required" | null; creates_rooms?: boolean | null; name?: string | null; owner?: string | number; icon?: string | null; archived?: boolean | null; locked?: boolean | null; invitable?: boolean | null; auto_archive_duration?: 60 | 1440 | 4320 | 10080 | null; applied_tags?: Array<string | number> | null; archive_consent?: boolean };
+export type ChannelPatch = { type?: 0 | 2 | 4 | 5 | 13 | 15 | 16 | null; position?: number | null; topic?: string | null; nsfw?: boolean | null; rate_limit_per_user?: number | null; bitrate?: number | null; user_limit?: number | null; parent_id?: string | number | null; permission_overwrites?: Array<OverwriteRequest> | null; rtc_region?: string | null; video_quality_mode?: 1 | 2 | null; default_auto_archive_duration?: 60 | 1440 | 4320 | 10080 | null; default_thread_rate_limit_per_user?: number | null; available_tags?: Array<TagRequest> | null; default_reaction_emoji?: EmojiChoice | null; default_sort_order?: 0 | 1 | null; default_forum_layout?: 0 | 1 | 2 | null; default_tag_setting?: "match_some" | "match_all" | null; flags?: string | number | null; link_previews?: boolean | null; voice_encryption?: "off" | "preferred" | "required" | null; creates_rooms?: boolean | null; questions?: boolean | null; name?: string | null; owner?: string | number; icon?: string | null; archived?: boolean | null; locked?: boolean | null; invitable?: boolean | null; auto_archive_duration?: 60 | 1440 | 4320 | 10080 | null; applied_tags?: Array<string | number> | null; archive_consent?: boolean };
 
 export type ChannelPosition = { id?: string | number | null; position?: number | null; parent_id?: string | number | null; lock_permissions?: boolean | null };
 
@@ -376,7 +378,7 @@ export type FoundMembersObject = { members: Array<FoundMemberObject>; unavailabl
 
 export type FoundMessageObject = { id: string; type: number; channel_id: string; author: UserObject; content: string; timestamp: string; edited_timestamp: string | null; tts: boolean; mention_everyone: boolean; mentions: Array<UserObject>; mention_roles: Array<string>; embeds: Array<EmbedObject>; flags: number; attachments: Array<AttachmentObject>; components: unknown; pinned: boolean; reactions?: Array<ReactionObject>; sticker_items?: Array<StickerItemObject>; nonce?: string | number; message_reference?: MessageReferenceObject; referenced_message?: MessageObject | null; guild_id?: string; member?: PartialMemberObject; channel_type?: number; thread?: ThreadObject; call?: CallRecordObject; webhook_id?: string; application_id?: string; interaction_metadata?: MetadataObject; interaction?: MessageInteractionObject; poll?: PollObject; message_snapshots?: Array<SnapshotObject>; bridge?: string; keeps_unread?: boolean; reaction_roles?: Array<ReactionRoleObject>; hit: boolean };
 
-export type FoundPostsObject = { threads: Array<ThreadObject>; members: Array<ThreadMemberObject>; has_more: boolean; total_results: number; first_messages?: Array<MessageObject> };
+export type FoundPostsObject = { threads: Array<ThreadObject>; members: Array<ThreadMemberObject>; has_more: boolean; total_results: number; first_messages?: Array<MessageObject>; users?: Array<UserObject>; matching_messages?: Array<FoundMessageObject> };
 
 export type FoundUserObject = { user: UserObject; nick: string | null };
 
@@ -484,7 +486,7 @@ export type IncidentsObject = { invites_disabled_until: string | null; dms_disab
 
 export type IndexedApplication = { id: string; name: string; bot: UserObject };
 
-export type InitialChannelForm = { type?: 0 | 2 | 4 | 5 | 13 | 15 | 16 | null; position?: number | null; topic?: string | null; nsfw?: boolean | null; rate_limit_per_user?: number | null; bitrate?: number | null; user_limit?: number | null; parent_id?: string | number | null; permission_overwrites?: Array<OverwriteRequest> | null; rtc_region?: string | null; video_quality_mode?: 1 | 2 | null; default_auto_archive_duration?: 60 | 1440 | 4320 | 10080 | null; default_thread_rate_limit_per_user?: number | null; available_tags?: Array<TagRequest> | null; default_reaction_emoji?: EmojiChoice | null; default_sort_order?: 0 | 1 | null; default_forum_layout?: 0 | 1 | 2 | null; default_tag_setting?: "match_some" | "match_all" | null; flags?: string | number | null; link_previews?: boolean | null; voice_encryption?: "off" | "preferred" | "required" | null; creates_rooms?: boolean | null; name: string; id?: string | number | null };
+export type InitialChannelForm = { type?: 0 | 2 | 4 | 5 | 13 | 15 | 16 | null; position?: number | null; topic?: string | null; nsfw?: boolean | null; rate_limit_per_user?: number | null; bitrate?: number | null; user_limit?: number | null; parent_id?: string | number | null; permission_overwrites?: Array<OverwriteRequest> | null; rtc_region?: string | null; video_quality_mode?: 1 | 2 | null; default_auto_archive_duration?: 60 | 1440 | 4320 | 10080 | null; default_thread_rate_limit_per_user?: number | null; available_tags?: Array<TagRequest> | null; default_reaction_emoji?: EmojiChoice | null; default_sort_order?: 0 | 1 | null; default_forum_layout?: 0 | 1 | 2 | null; default_tag_setting?: "match_some" | "match_all" | null; flags?: string | number | null; link_previews?: boolean | null; voice_encryption?: "off" | "preferred" | "required" | null; creates_rooms?: boolean | null; questions?: boolean | null; name: string; id?: string | number | null };
 
 export type InitialRoleForm = { name?: string | null; permissions?: string | number | null; color?: number | null; colors?: RoleColors | null; hoist?: boolean | null; mentionable?: boolean | null; unicode_emoji?: string | null; icon?: string | null; id?: string | number | null };
 
@@ -533,6 +535,8 @@ export type KeyObject = { kid: string; n: string; e: string; kty: string; use: s
 export type KeysObject = { keys: Array<KeyObject> };
 
 export type LabelComponent = { id?: number | null; label: string; component: TextInput | StringSelect | UserSelect | RoleSelect | MentionableSelect | ChannelSelect | FileUpload | RadioGroup | CheckboxGroup | Checkbox | ColorPicker; description?: string | null; type: 18 };
+
+export type LastReplyObject = { id: string; author_id: string };
 
 export type ListedFollowerObject = { webhook_id: string; guild: SourceGuildObject; user: UserObject; paused: boolean };
 
@@ -784,7 +788,9 @@ export type PollResultsObject = { answer_counts: Array<AnswerCountObject>; is_fi
 
 export type PollVoteForm = { answer_ids: Array<number> };
 
-export type PostObject = { id: string; type: number; guild_id: string; parent_id: string; owner_id: string; name: string; flags: number; last_message_id: string | null; rate_limit_per_user: number; thread_metadata: ThreadMetadataObject; message_count: number; total_message_sent: number; member_count: number; last_pin_timestamp?: string; applied_tags?: Array<string>; member?: ThreadMemberObject; newly_created?: boolean; message: MessageObject };
+export type PostAnswerObject = { message?: MessageObject; post?: ThreadObject };
+
+export type PostObject = { id: string; type: number; guild_id: string; parent_id: string; owner_id: string; name: string; flags: number; last_message_id: string | null; rate_limit_per_user: number; thread_metadata: ThreadMetadataObject; message_count: number; total_message_sent: number; member_count: number; last_pin_timestamp?: string; applied_tags?: Array<string>; member?: ThreadMemberObject; newly_created?: boolean; last_reply?: LastReplyObject; replied?: boolean; solved?: boolean; answer_id?: string; message: MessageObject };
 
 export type PreferencesObject = { keywords: Array<string>; delay_s: number; quiet_hours: Array<QuietHours>; time_zone: string; allowed_user_ids: Array<string>; show_text: boolean; mail: "hourly" | "daily" | "never"; automatic_time_zone: boolean };
 
@@ -1098,7 +1104,7 @@ export type TargetsJobObject = { status: number; total_users: number; processed_
 
 export type TargetsPut = { target_users_file?: string | null };
 
-export type TemplateChannel = { id: number; type: number; name: string; position: number; topic: string | null; bitrate: number; user_limit: number; nsfw: boolean; rate_limit_per_user: number; parent_id: string | null; permission_overwrites: Array<OverwriteObject>; default_auto_archive_duration: number | null; default_thread_rate_limit_per_user: number | null; available_tags: Array<TemplateTag> | null; default_reaction_emoji: TemplateEmoji | null; default_sort_order: number | null; default_forum_layout: number | null; default_tag_setting: string | null; template: string; theme_color: null; exact_type?: number; link_previews?: boolean; flags?: number; voice_encryption?: string; creates_rooms?: boolean };
+export type TemplateChannel = { id: number; type: number; name: string; position: number; topic: string | null; bitrate: number; user_limit: number; nsfw: boolean; rate_limit_per_user: number; parent_id: string | null; permission_overwrites: Array<OverwriteObject>; default_auto_archive_duration: number | null; default_thread_rate_limit_per_user: number | null; available_tags: Array<TemplateTag> | null; default_reaction_emoji: TemplateEmoji | null; default_sort_order: number | null; default_forum_layout: number | null; default_tag_setting: string | null; template: string; theme_color: null; exact_type?: number; link_previews?: boolean; flags?: number; voice_encryption?: string; creates_rooms?: boolean; questions?: boolean };
 
 export type TemplateCreate = { name: string; description?: string | null };
 
@@ -1126,7 +1132,7 @@ export type ThreadMemberObject = { id: string; user_id: string; join_timestamp: 
 
 export type ThreadMetadataObject = { archived: boolean; auto_archive_duration: number; archive_timestamp: string; locked: boolean; create_timestamp: string; invitable?: boolean };
 
-export type ThreadObject = { id: string; type: number; guild_id: string; parent_id: string; owner_id: string; name: string; flags: number; last_message_id: string | null; rate_limit_per_user: number; thread_metadata: ThreadMetadataObject; message_count: number; total_message_sent: number; member_count: number; last_pin_timestamp?: string; applied_tags?: Array<string>; member?: ThreadMemberObject; newly_created?: boolean };
+export type ThreadObject = { id: string; type: number; guild_id: string; parent_id: string; owner_id: string; name: string; flags: number; last_message_id: string | null; rate_limit_per_user: number; thread_metadata: ThreadMetadataObject; message_count: number; total_message_sent: number; member_count: number; last_pin_timestamp?: string; applied_tags?: Array<string>; member?: ThreadMemberObject; newly_created?: boolean; last_reply?: LastReplyObject; replied?: boolean; solved?: boolean; answer_id?: string };
 
 export type ThreadOrPostBody = { name: string; auto_archive_duration?: 60 | 1440 | 4320 | 10080 | null; rate_limit_per_user?: number | null; type?: 10 | 11 | 12 | null; invitable?: boolean | null; message?: MessageCreateForm | null; applied_tags?: Array<string | number> | null };
 
@@ -1376,7 +1382,7 @@ export type EventName =
   | "VOICE_STATE_UPDATE"
   | "WEBHOOKS_UPDATE";
 
-export const CHANNEL_SETTINGS = ["topic", "nsfw", "rate_limit_per_user", "bitrate", "user_limit", "rtc_region", "video_quality_mode", "voice_encryption", "creates_rooms", "default_auto_archive_duration", "default_thread_rate_limit_per_user", "link_previews", "default_sort_order", "default_forum_layout", "default_tag_setting"] as const;
+export const CHANNEL_SETTINGS = ["topic", "nsfw", "rate_limit_per_user", "bitrate", "user_limit", "rtc_region", "video_quality_mode", "voice_encryption", "creates_rooms", "default_auto_archive_duration", "default_thread_rate_limit_per_user", "link_previews", "default_sort_order", "default_forum_layout", "default_tag_setting", "questions"] as const;
 
 export const GUILD_SETTINGS = ["verification_level", "default_message_notifications", "explicit_content_filter", "preferred_locale", "afk_timeout", "system_channel_flags", "premium_progress_bar_enabled"] as const;
 

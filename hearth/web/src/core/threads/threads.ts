@@ -39,6 +39,15 @@ export interface ThreadFields {
   member?: ThreadMember;
   message_count?: number;
   applied_tags?: Id[];
+  /** A post's newest reply. Its author can be a webhook. */
+  last_reply?: { id: Id; author_id: Id };
+  /** Whether anyone but the author of a post has replied. */
+  replied?: boolean;
+  solved?: boolean;
+  /** The reply that solves a post. Without it, another post does. */
+  answer_id?: Id;
+  /** Whether the posts of a forum are questions. */
+  questions?: boolean;
   available_tags?: Tag[];
   default_reaction_emoji?: EmojiChoice | null;
   /** 0 sorts posts by their last message, 1 by their creation. */

@@ -286,12 +286,15 @@ export function expectThreads(): (list: Channel[]) => void {
   // No event announces that the deletion of an archived thread was undone.
   const removedEarlier = new Set(removedThreads);
   const since = threadUpdates;
-  const newest = (one: Channel) => ((updatedAt.get(one.id) ?? 0) > since ? { ...one, ...unwrap(channels[one.id]) } : one);
+  const newest = (one: Channel) => ((updatedAt.get(one.id) ?? 0) > since ? { ...one, ...(channels[one.id] && threadDefaults()), ...unwrap(channels[one.id]) } : one);
   return (list) => {
     for (const { id } of list) if (removedEarlier.has(id)) removedThreads.delete(id);
     noteThreads(list.map(newest));
   };
 }
+
+/** The store merges, and the server omits these fields while they are empty. */
+const threadDefaults = () => ({ applied_tags: [], last_reply: undefined, replied: undefined, solved: undefined, answer_id: undefined });
 
 /** Note threads. One without the field `member` keeps the membership that is known. */
 export function noteThreads(list: Channel[]): void {
@@ -301,7 +304,7 @@ export function noteThreads(list: Channel[]): void {
       const member = one.member && { member: { user_id: myId() } };
       const isRecent = one.last_message_id && one.last_message_id !== one.id && createdMs(one.last_message_id) > serverNow() - COUNT_LAG_MS;
       const isUncertain = channels[one.id] ? channels[one.id]?.message_count !== one.message_count : isRecent;
-      setChannels(one.id, { applied_tags: [], ...one, ...member, last_message_id: mergeLast(one) });
+      setChannels(one.id, { ...threadDefaults(), ...one, ...member, last_message_id: mergeLast(one) });
       if (isUncertain) markStale(one.id);
     }
   });

@@ -16,7 +16,7 @@ export const channelLabels = {
     permissions: "groups names",
   },
   threads: {
-    "forums.settings": `tags addTag requireTag(requireHint requireNeeds) hideDownloads reaction order(forums.byActivity
+    "forums.settings": `questions(questionsHint) tags addTag requireTag(requireHint requireNeeds) hideDownloads reaction order(forums.byActivity
       forums.byCreation) layout(forums.list forums.gallery) match(forums.someTags forums.allTags) slowInPosts slowThreads`,
     threads: "archiveAfter(archiveHint)",
     dialogs: "channel.off channel.slowHint save",

@@ -35,6 +35,7 @@ export function ThreadSettings(props: { channel: Channel; draft: ThreadDraft; on
   return (
     <>
       <Show when={isForum(channel)}>
+        <Switch label={text.questions} hint={text.questionsHint} checked={Boolean(now().questions)} onChange={(questions) => set({ questions })} />
         <section class={styles.tags} aria-label={text.tags}>
           <h3>{text.tags}</h3>
           <p class="soft small">{text.tagsHint}</p>

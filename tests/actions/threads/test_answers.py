@@ -1,0 +1,317 @@
+"""Answers of forum posts: who marks them, their whole life, the filters, and the forum's search."""
+
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from hearth.actions.messages.consumers import post_summaries, search, unread
+from hearth.actions.threads.auto_archive import maintain_threads
+from hearth.core import errors
+from hearth.core.imports.foreign import ForeignChannel, ForeignThreadState, ForeignUser
+from hearth.core.imports.models import SourceSpec
+from hearth.core.imports.ports import ImportSource
+from hearth.core.operations import Principal
+from hearth.core.permissions import P
+from hearth.core.serialization import timestamp
+from hearth.core.threads.models import ThreadCount
+from hearth.store.imports.archive import ImportArchive
+from hearth.store.imports.hearth_export import HearthExportSource
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, AppHarness
+from tests.support.actions.console import run_admin
+from tests.support.actions.crashes import restart
+from tests.support.actions.fake_source import EVE, NEWS, OLD, old_id
+from tests.support.actions.forums import make_forum, patch
+from tests.support.actions.import_runs import ImportEnv, move, single_process
+from tests.support.actions.ownership import delete_for_good
+from tests.support.actions.retention import run_for, set_rule
+from tests.support.actions.threads import (
+    archive_and_evict,
+    edit_thread,
+    let_cat_moderate,
+    send_message,
+    start_thread,
+)
+from tests.support.actions.undo import list_undoable, undo, wait_for_deletions
+
+assert move
+
+
+class Desk:
+    """A forum of questions. Bob has asked one, and cat has replied."""
+
+    app: AppHarness
+    forum: dict[str, Any]
+    post: int
+    reply: int
+
+    async def ask(self, name: str, text: str = "How?", forum: Any = None) -> int:
+        """Create a post of bob's."""
+        self.app.clock.seconds += 10
+        forum_id = int((forum or self.forum)["id"])
+        message = {"content": text}
+        return await start_thread(self.app, name=name, message=message, channel_id=forum_id)
+
+    async def mark(self, who: int = BOB, **body: int) -> Any:
+        """Mark an answer, by default cat's reply."""
+        self.app.clock.seconds += 2
+        body = body or {"message_id": self.reply}
+        return await self.app.call("set_post_answer", who, body, channel_id=self.post)
+
+    async def refuses(self, error: errors.ErrorSpec, who: int = BOB, **body: int) -> None:
+        """Try a mark that must fail."""
+        self.app.clock.seconds += 2
+        self.app.take_events()
+        body = body or {"message_id": self.reply}
+        await self.app.expect_error(error, "set_post_answer", who, body, channel_id=self.post)
+
+    async def answer(self, who: int = CAT) -> Any:
+        """Return the answer as a member reads it."""
+        return await self.app.call("get_post_answer", who, channel_id=self.post)
+
+    async def search(self, **query: str) -> Any:
+        """Search the forum as bob, after the journal's consumer has caught up."""
+        self.app.clock.seconds += 1
+        await self.app.run_job(unread.step)
+        forum_id = int(self.forum["id"])
+        return await self.app.call("thread_search", BOB, query=query, channel_id=forum_id)
+
+    async def names(self, **query: str) -> list[str]:
+        """Return the titles that a search finds."""
+        return [post["name"] for post in (await self.search(**query))["threads"]]
+
+    async def status(self) -> str:
+        """Return the post's narrowest status. The filters and its object must agree on it."""
+        found = [s for s in ("unanswered", "open", "solved") if "Q" in await self.names(status=s)]
+        post = await self.app.call("get_channel", ANN, channel_id=self.post)
+        expected = ["open"] if post.get("replied") else ["unanswered", "open"]
+        assert found == (["solved"] if post.get("solved") else expected)
+        return found[0]
+
+    async def delete(self, message_id: int, who: int = ANN) -> None:
+        """Delete a message of the post."""
+        await self.app.call("delete_message", who, channel_id=self.post, message_id=message_id)
+
+    async def deny(self, user_id: int, bits: int, forum: Any = None) -> None:
+        """Deny a member some permissions in a forum."""
+        overwrite = {"id": str(user_id), "type": 1, "deny": str(int(bits))}
+        await patch(self.app, forum or self.forum, permission_overwrites=[overwrite])
+        self.app.take_events()
+
+
+async def undo_newest(app: AppHarness) -> None:
+    """Undo ann's newest action."""
+    newest, *_ = await list_undoable(app, user_id=ANN)
+    await undo(app, action_ids=[newest["id"]])
+    await wait_for_deletions(app)
+
+
+@pytest.fixture
+async def desk(app: AppHarness) -> Desk:
+    desk = Desk()
+    desk.app, desk.forum = app, await make_forum(app, questions=True)
+    desk.post = await desk.ask("Q")
+    desk.reply = await send_message(app, CAT, desk.post, "Like this")
+    await app.run_job(unread.step)
+    app.take_events()
+    return desk
+
+
+async def test_the_asker_marks_and_unmarks_a_reply(app: AppHarness, desk: Desk) -> None:
+    assert desk.forum["questions"]
+    for events in (["THREAD_UPDATE", "GUILD_AUDIT_LOG_ENTRY_CREATE"], []):  # A retry does nothing.
+        post = await desk.mark()
+        assert (post["solved"], post["answer_id"]) == (True, str(desk.reply))
+        assert app.take_events() == events
+    log = await app.call("list_guild_audit_log_entries", ANN, guild_id=GUILD)
+    change = {"key": "answer_id", "new_value": str(desk.reply)}
+    assert log["audit_log_entries"][0]["changes"] == [change]
+    edit = {"content": "Better"}
+    await app.call("update_message", CAT, edit, channel_id=desk.post, message_id=desk.reply)
+    assert await desk.status() == "solved"
+    assert (await desk.answer())["message"]["content"] == "Better"
+    await app.call("delete_post_answer", BOB, channel_id=desk.post)
+    assert (await desk.status(), await desk.answer()) == ("open", {})
+
+
+async def test_only_the_asker_and_moderators_mark(app: AppHarness, desk: Desk) -> None:
+    await desk.refuses(errors.MISSING_PERMISSIONS, CAT)
+    await app.expect_error(
+        errors.MISSING_PERMISSIONS, "delete_post_answer", CAT, channel_id=desk.post
+    )
+    for bits in (P.SEND_MESSAGES_IN_THREADS, P.READ_MESSAGE_HISTORY):
+        await desk.deny(BOB, bits)
+        await desk.refuses(errors.MISSING_PERMISSIONS)
+    await app.expect_error(errors.MISSING_PERMISSIONS, "get_post_answer", BOB, channel_id=desk.post)
+    await desk.deny(BOB, 0)
+    await edit_thread(app, ANN, desk.post, locked=True)
+    await desk.refuses(errors.THREAD_LOCKED)
+    await let_cat_moderate(app)
+    assert (await desk.mark(CAT))["solved"]
+
+
+async def test_a_timed_out_asker_marks_nothing(app: AppHarness, desk: Desk) -> None:
+    until = {"communication_disabled_until": timestamp(app.leader.wall_ms() + 600_000)}
+    await app.call("update_guild_member", ANN, until, guild_id=GUILD, user_id=BOB)
+    with pytest.raises(errors.ApiError) as caught:
+        await desk.mark()
+    assert (caught.value.error.status, await desk.status()) == (403, "open")
+
+
+async def test_an_answer_is_a_reply_or_a_post(app: AppHarness, desk: Desk) -> None:
+    other, thread = await desk.ask("Other"), await start_thread(app)
+    elsewhere = await send_message(app, CAT, other)
+    await app.call("set_post_answer", BOB, {"post_id": desk.post}, channel_id=other)
+    await desk.refuses(errors.INVALID_FORM, message_id=desk.post)
+    await desk.refuses(errors.UNKNOWN_MESSAGE, message_id=elsewhere)
+    await desk.refuses(errors.INVALID_FORM, post_id=desk.post)
+    await desk.refuses(errors.INVALID_FORM, post_id=other)
+    await desk.refuses(errors.UNKNOWN_CHANNEL, post_id=thread)
+    await desk.refuses(errors.INVALID_FORM, message_id=desk.reply, post_id=other)
+    await app.expect_error(errors.WRONG_CHANNEL_TYPE, "get_post_answer", BOB, channel_id=thread)
+    await patch(app, desk.forum, questions=False)
+    await desk.refuses(errors.WRONG_CHANNEL_TYPE)
+
+
+@pytest.mark.parametrize("way", ["author", "moderator", "ban"])
+async def test_a_deleted_answer_opens_the_post(app: AppHarness, desk: Desk, way: str) -> None:
+    await archive_and_evict(app, desk.post)
+    assert (await desk.mark())["thread_metadata"]["archived"]
+    app.take_events()
+    if way == "ban":
+        body = {"delete_message_seconds": 3600}
+        await app.call("ban_user_from_guild", ANN, body, guild_id=GUILD, user_id=CAT)
+        await wait_for_deletions(app)
+    else:
+        await desk.delete(desk.reply, CAT if way == "author" else ANN)
+    assert (await desk.status(), await desk.answer(BOB)) == ("unanswered", {})
+    assert "THREAD_UPDATE" in app.take_events()
+    if way != "author":
+        await undo_newest(app)
+        assert await desk.status() == "solved"
+
+
+async def test_an_expired_answer_opens_the_post(app: AppHarness, desk: Desk) -> None:
+    await desk.mark()
+    await set_rule(app, int(desk.forum["id"]), message_days=1)
+    await run_for(app, 3)
+    assert await desk.status() == "unanswered"
+
+
+@pytest.mark.parametrize("bits", [P.VIEW_CHANNEL, P.READ_MESSAGE_HISTORY])
+async def test_a_hidden_post_leaks_nothing(app: AppHarness, desk: Desk, bits: int) -> None:
+    staff = await make_forum(app)
+    secret = await desk.ask("Secret", forum=staff)
+    await desk.deny(BOB, bits, staff)
+    await desk.refuses(errors.UNKNOWN_CHANNEL, post_id=secret)
+    assert str(secret) not in str(await desk.mark(ANN, post_id=secret))
+    assert (await desk.answer(CAT))["post"]["name"] == "Secret"
+    assert (await desk.status(), await desk.answer(BOB)) == ("solved", {})
+
+
+@pytest.mark.parametrize("gone", ["post", "archived post", "forum"])
+async def test_a_deleted_post_solves_nothing(app: AppHarness, desk: Desk, gone: str) -> None:
+    faq = await make_forum(app)
+    other = await desk.ask("Other", forum=faq)
+    if gone == "archived post":
+        await archive_and_evict(app, other)
+    await desk.mark(post_id=other)
+    await app.call("delete_channel", ANN, channel_id=int(faq["id"]) if gone == "forum" else other)
+    await restart(app)
+    assert (await desk.status(), await desk.answer()) == ("open", {})
+    await undo_newest(app)
+    await restart(app)
+    assert await desk.status() == "solved"
+
+
+async def test_a_bump_is_no_reply(
+    app: AppHarness, desk: Desk, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(post_summaries, "_PAGE_SIZE", 2)
+    bumps = [await send_message(app, BOB, desk.post) for _ in range(4)]
+    await app.call("create_pin", ANN, channel_id=desk.post, message_id=bumps[0])  # Posts a notice.
+    assert await desk.status() == "open"
+    await desk.delete(bumps[3])
+    assert await desk.status() == "open"
+    await desk.delete(desk.reply)
+    assert await desk.status() == "unanswered"
+    (card,) = (await desk.search())["threads"]
+    assert card["last_reply"] == {"id": str(bumps[2]), "author_id": str(BOB)}
+    await send_message(app, ANN, desk.post)
+    assert [user["username"] for user in (await desk.search())["users"]] == ["ann", "bob"]
+
+
+async def test_posts_from_before_the_upgrade_get_a_summary(app: AppHarness, desk: Desk) -> None:
+    await desk.delete(desk.reply)
+    bump = await send_message(app, BOB, desk.post)
+    await app.run_job(unread.step)
+    await archive_and_evict(app, desk.post)
+    old = ThreadCount(thread_id=desk.post, starter_id=desk.post, messages=1, sent=2, last_id=bump)
+    await app.leader.write([old])
+    await app.run_job(maintain_threads)
+    assert await desk.status() == "unanswered"
+    assert await app.leader.metadata.unsummarized_posts(0, 10) == []
+
+
+async def test_search_covers_titles_and_messages(app: AppHarness, desk: Desk) -> None:
+    await desk.ask("Crash", "The codec can't decode 这个目录")
+    await desk.ask("Codec list")
+    await desk.ask("Elsewhere", "codec", await make_forum(app))
+    reply = await send_message(app, CAT, desk.post, "Change the codec")
+    await desk.mark()
+    await archive_and_evict(app, desk.post)
+    await search.catch_up(app.leader)
+    assert await desk.names(text="codec") == ["Q", "Codec list", "Crash"]
+    assert await desk.names(text="目录") == ["Crash"]
+    assert await desk.names(name="codec") == ["Codec list"]
+    found = await desk.search(text="codec", status="solved")
+    assert [message["id"] for message in found["matching_messages"]] == [str(reply)]
+    forum_id, query = int(desk.forum["id"]), {"text": "decode"}
+    app.principals[CAT] = Principal(kind="bot", user_id=CAT)  # It lacks the content intent.
+    found = await app.call("thread_search", CAT, query=query, channel_id=forum_id)
+    assert found["threads"] == []
+
+
+async def test_similar_posts_come_by_rank(desk: Desk) -> None:
+    for name in ("How do I add a table of contents?", "Wide tables", "How do I log in?"):
+        await desk.ask(name)
+    ranked = await desk.names(similar_to="table of contents missing")
+    assert ranked == ["How do I add a table of contents?", "Wide tables"]
+
+
+@single_process
+async def test_answers_survive_an_import_and_an_export(move: ImportEnv, tmp_path: Path) -> None:
+    async def states() -> list[list[str]]:
+        await move.consume()
+        await restart(move.app)
+        call, names = move.app.call, list[list[str]]()
+        for status in ("unanswered", "open", "solved"):
+            query = {"status": status}
+            found = await call("thread_search", move.owner, query=query, channel_id=NEWS)
+            names.append(sorted(post["name"] for post in found["threads"]))
+        return names
+
+    async def open_export(wish: SourceSpec) -> ImportSource:
+        return HearthExportSource(ImportArchive(Path(wish.path)))
+
+    move.old.community.channels[1].type = 15
+    for name, number in (("bumped", 50), ("replied", 60), ("solved", 70), ("duplicate", 40)):
+        post = ForeignChannel(id=old_id(number), type=11, name=name, parent_id=NEWS, owner_id=EVE)
+        post.thread_metadata = ForeignThreadState()
+        move.old.side.append(post)
+        move.old.say(post.id, [number, number + 1])
+    for number in (60, 70):
+        move.old.say(old_id(number), [number + 2], author=ForeignUser(id=OLD + 8, username="al"))
+    await move.whole()
+    assert (await states())[0] == ["bumped", "duplicate"]
+    call, move.runtime.settings.data = move.app.call, tmp_path
+    await call("update_channel", move.owner, {"questions": True}, channel_id=NEWS)
+    await call("set_post_answer", move.owner, {"message_id": old_id(72)}, channel_id=old_id(70))
+    await call("set_post_answer", move.owner, {"post_id": old_id(70)}, channel_id=old_id(40))
+    path = (await run_admin(move.app, "export_guild", guild=str(OLD)))["path"]
+    await delete_for_good(move.app.entry, OLD)
+    await move.rested()
+    move.runtime.imports.open_source = open_export
+    await move.whole(kind="hearth", path=path)
+    assert await states() == [["bumped"], ["bumped", "replied"], ["duplicate", "solved"]]
+    assert (await call("get_channel", move.owner, channel_id=NEWS))["questions"]
