@@ -32,7 +32,7 @@ QUEUES = {
         net/tls/handshake_threads.py runtime/state/feeds.py:4
     """,
     "never waited for: a request is refused when all slots are taken": """
-        net/rest/archive/routes.py:2
+        net/rest/archive/routes.py:3
     """,
     "belongs to one session, key, community or task, so it holds up nobody else": """
         actions/messages/copy_sync.py actions/messages/global_search.py actions/messages/undo.py

@@ -143,6 +143,15 @@ class ArchiveTexts(Struct, frozen=True, gc=False, kw_only=True):
     unavailable: str
     try_later: str
     hidden: Plural
+    log_in: str
+    replies: Plural
+    all_tags: str
+    search: str
+    no_results: str
+    more_results: str
+    solved: str
+    answer: str
+    answered_in: str
 
 
 class Translations(Struct, frozen=True, gc=False, kw_only=True):

@@ -18,7 +18,7 @@ _INVALID = r"\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff"
 
 _replace_invalid = re.compile(f"[{_INVALID}]").sub
 _find_special = re.compile(f"[{_INVALID}&<>\"']").search
-_VOID_TAGS = frozenset({"br", "img", "link", "meta"})
+_VOID_TAGS = frozenset({"br", "img", "input", "link", "meta"})
 
 
 def _escape(text: str) -> str:

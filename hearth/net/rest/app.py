@@ -6,7 +6,7 @@ import logging
 import re
 from collections.abc import Awaitable, Callable, Mapping
 from functools import cached_property, partial
-from typing import Any, Protocol
+from typing import TYPE_CHECKING, Any, Protocol
 
 from aiohttp import StreamReader, web
 from aiohttp.abc import AbstractStreamWriter
@@ -57,6 +57,9 @@ from hearth.util.addresses import local_ipv4
 from hearth.util.fair_queue import compute_threads, on_behalf_of
 from hearth.util.hosts import has_labels
 from hearth.util.metrics import CONTENT_TYPE, Metrics
+
+if TYPE_CHECKING:
+    from hearth.net.rest.archive.routes import ArchiveRoutes
 
 logger = logging.getLogger(__name__)
 
@@ -165,10 +168,10 @@ class HttpApp:
         self._workers = workers
 
     @cached_property
-    def _serve_archive(self) -> Callable[[web.BaseRequest, str], Awaitable[web.StreamResponse]]:
+    def _archive(self) -> "ArchiveRoutes":
         from hearth.net.rest.archive.routes import ArchiveRoutes
 
-        return ArchiveRoutes(self.runtime, self._workers).respond
+        return ArchiveRoutes(self.runtime, self._workers)
 
     def create_request(
         self,
@@ -271,7 +274,7 @@ class HttpApp:
                 if self.runtime.settings.public_archive and path.startswith(_ARCHIVE_PATHS):
                     address = rate_limit_key(self.client_ip(request))
                     with on_behalf_of(address):
-                        return await self._serve_archive(request, address), "archive"
+                        return await self._archive.respond(request, address), "archive"
                 page = await self.page(path, request)
                 if page is not None:
                     return page, name
@@ -317,6 +320,10 @@ class HttpApp:
             texts = get_translations(request.headers.get("Accept-Language", ""))
             address = rate_limit_key(self.client_ip(request))
             edit = (await load_preview(self.runtime, invite[1], address, texts)).add_to
+        elif settings.public_archive and path.startswith("/channels/"):
+            address = rate_limit_key(self.client_ip(request))
+            public = await self._archive.describe_link(path, address)
+            edit = None if public is None else public.add_to
         elif self.setup and path in ("/", SETUP_PATH) and (log := await self.setup.locate_code()):
             edit = partial(_mark_for_setup, log)
         return self._static.respond(

@@ -272,7 +272,7 @@ class StaticRoutes:
             if name in _BRANDED:
                 file = _customize(file, name, gifs, identity)
             response = (file if edit is None else file.edited(edit)).respond(headers)
-            if path.startswith("/invite/"):
+            if path.startswith("/invite/") or (path.startswith("/channels/") and edit is None):
                 response.headers["X-Robots-Tag"] = "noindex"
             if path.startswith("/oauth2/"):
                 # A dashboard that opens this page in a popup must still reach that window later.

@@ -58,6 +58,8 @@ const isView = (at: string) => /^\/(channels|console|discover|events|template|se
 const isRequest = () => path().startsWith("/oauth2/");
 
 if (isView(path())) wanted.path = path();
+// The public archive's pages link to the login with the place to return to.
+else if (path() === "/login") wanted.path = /^\?next=(\/channels\/[\w/]+)$/.exec(location.search)?.[1] ?? "";
 
 function App(): JSX.Element {
   // Stays true during a log-in, so that the form can finish its work, such as joining by an invite.
@@ -191,6 +193,9 @@ function start(): void {
   guardShifts();
   unlockEffectsOnGesture();
   resume();
+  // The server names the archive's page if the address leads to something public.
+  const publicPage = document.querySelector<HTMLMetaElement>("meta[name=public-page]")?.content;
+  if (publicPage && session.phase === "out") return location.replace(publicPage);
   keepStatus();
   createRoot(watchAccount);
   createRoot(() => rejoinAfterReload({ isApp: isApp() }));

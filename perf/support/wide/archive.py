@@ -14,6 +14,8 @@ PATHS = {
     "directory": "/archive",
     "channel": "/archive/{forum}",
     "feed": "/archive/{forum}/feed.xml",
+    "search": "/archive/{forum}/search?q=the",
+    "app link": "/archive/channels/{guild}/{public_post}/{public_reply}",
     "post": "/archive/{forum}/{public_post}",
     "file": "/archive/{forum}/{public_post}/files/{public_reply}/{public_file}/a.png",
     "sitemap index": "/sitemap.xml",

@@ -33,7 +33,7 @@ LINEAR = {
         find_accounts no match, search_my_guilds_members no match, search_my_guilds_members query
     """,
     "It lists the threads that the caller can see, which the search index doesn't know.": """
-        guild_search, global_search
+        guild_search, global_search, search_archive
     """,
     "It covers all posts of a forum, because the response has their number.": """
         thread_search tag, thread_search first page, thread_search by creation,

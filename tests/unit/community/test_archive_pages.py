@@ -85,7 +85,7 @@ def parse_inert(html):
     [
         ({}, "/invite/code?channel=3"),
         ({"is_forum": False}, "/invite/code?channel=2&message=3"),
-        ({"invite_code": None}, "/channels/1/3"),
+        ({"invite_code": None}, "/login?next=/channels/1/3"),
     ],
 )
 async def test_the_header_has_the_icon_and_leads_to_the_post(limits, changes, target):

@@ -54,8 +54,11 @@ async def list_archive_channels(scope: GuildLeaderScope) -> list[ArchiveChannel]
 
 @operation()
 async def list_archive_posts(scope: ArchiveScope, before: int) -> ArchivePostList:
-    """Return a page of public posts."""
-    firsts, cursor = await _scan_posts(scope, before, POST_SCAN_SIZE)
+    """Return a page of public posts. The optional parameter `tag_id` filters them."""
+    tag_id = int(scope.params.get("tag_id", 0))
+    if tag_id and all(tag.id != tag_id for tag in scope.channel.available_tags):
+        raise ApiError(UNKNOWN_CHANNEL)
+    firsts, cursor = await _scan_posts(scope, before, POST_SCAN_SIZE, tag_id=tag_id)
     count = _count_within_budget(firsts[:POSTS_PER_PAGE])
     if firsts[count:]:
         firsts = firsts[:count]
@@ -73,9 +76,10 @@ async def list_archive_posts(scope: ArchiveScope, before: int) -> ArchivePostLis
 async def get_archive_post(scope: ArchiveScope, post_id: int, after: int) -> ArchivePostPage:
     """Return a public post with a page of its public replies."""
     threads = await scope.runtime.metadata.archive_threads(scope.channel.id, [post_id])
-    log, start = scope.runtime.log, max(after, post_id)
-    records = await log.page(post_id, REPLIES_PER_PAGE + 1, after=start) if threads else []
-    found = decode_messages(records[::-1])
+    log = scope.runtime.log
+    records = await log.page(post_id, REPLIES_PER_PAGE + 2, after=after) if threads else []
+    # Replies that were moved here can be older than the first message.
+    found = [message for message in decode_messages(records[::-1]) if message.id != post_id]
     page = found[: _count_within_budget(found[:REPLIES_PER_PAGE])]
     first, *replies = await render_messages(
         scope, await _require_post(scope, post_id, page, threads)
@@ -90,6 +94,20 @@ async def get_archive_post(scope: ArchiveScope, post_id: int, after: int) -> Arc
         hidden=len(written_ids) - len(replies),
         next_after=page[-1].id if len(found) > len(page) else None,
         previous_after=await _find_previous_cursor(scope, post_id, after) if threads else 0,
+    )
+
+
+@operation()
+async def get_archive_preview(scope: ArchiveScope, post_id: int) -> ArchivePostPage:
+    """Return a public post without its replies."""
+    threads = await scope.runtime.metadata.archive_threads(scope.channel.id, [post_id])
+    firsts = await render_messages(scope, await _require_post(scope, post_id, [], threads))
+    return ArchivePostPage(
+        channel=await render_channel(scope.runtime, scope.snapshot, scope.channel),
+        post=(await render_posts(scope, firsts, threads))[0],
+        replies=[],
+        hidden=0,
+        next_after=None,
     )
 
 
@@ -136,12 +154,12 @@ async def get_archive_sitemap(scope: ArchiveScope, before: int) -> list[int]:
 
 
 async def _scan_posts(
-    scope: ArchiveScope, before: int, limit: int
+    scope: ArchiveScope, before: int, limit: int, *, tag_id: int = 0
 ) -> tuple[list[Message], int | None]:
     """Return the public first messages among `limit` posts, and the next cursor."""
     runtime, channel_id = scope.runtime, scope.channel.id
     if scope.is_forum:
-        ids = await runtime.metadata.post_ids(channel_id, before or MAX_ID, limit + 1)
+        ids = await runtime.metadata.post_ids(channel_id, before or MAX_ID, limit + 1, tag_id)
         firsts = decode_messages(await runtime.log.fetch([(id, id) for id in ids[:limit]]))
     else:
         found = decode_messages(
@@ -153,11 +171,11 @@ async def _scan_posts(
 
 async def _find_previous_cursor(scope: ArchiveScope, post_id: int, after: int) -> int:
     """Return the cursor of the page that ends at `after`, or 0 if that is the first page."""
-    if after <= post_id:
+    if not after:
         return 0
     before = min(after + 1, MAX_ID)
-    records = await scope.runtime.log.page(post_id, REPLIES_PER_PAGE + 1, before=before)
-    found = [message for message in decode_messages(records) if message.id > post_id]
+    records = await scope.runtime.log.page(post_id, REPLIES_PER_PAGE + 2, before=before)
+    found = [message for message in decode_messages(records) if message.id != post_id]
     older = found[_count_within_budget(found[:REPLIES_PER_PAGE]) :]
     return older[0].id if older else 0
 

@@ -6,7 +6,7 @@ from msgspec.structs import replace
 
 from hearth.actions.community.archive.links import load_links
 from hearth.actions.community.archive.scope import ArchiveScope
-from hearth.core.community.archive.parts import mentioned_ids, own_files, own_parts, redact
+from hearth.core.community.archive.parts import hue_of, mentioned_ids, own_files, own_parts, redact
 from hearth.core.community.archive.views import (
     ArchiveChannel,
     ArchiveMessage,
@@ -41,6 +41,7 @@ async def render_channel(
         guild_icon=guild.icon,
         locale=guild.preferred_locale,
         invite_code=code if can_join else None,
+        tags={tag.id: redact(tag.name) for tag in channel.available_tags if tag.name},
     )
 
 
@@ -84,6 +85,7 @@ async def render_messages(scope: ArchiveScope, public: Sequence[Message]) -> lis
                 files=own_files(message),
                 edited_at_ms=message.edited_at_ms,
                 own_time_ms=message.own_time_ms,
+                hue=hue_of(message.author_id),
                 reply_to=reply_to if reply_to and reply_to in authors else None,
                 source=source_links.get(message.id),
                 is_forward=message.forward is not None,
@@ -95,14 +97,23 @@ async def render_messages(scope: ArchiveScope, public: Sequence[Message]) -> lis
 async def render_posts(
     scope: ArchiveScope, firsts: Sequence[ArchiveMessage], threads: Mapping[int, Channel]
 ) -> list[ArchivePost]:
-    """Add titles and tags."""
+    """Add titles, tags and reply counts."""
+    counts = {
+        count.thread_id: count.messages
+        for count in await scope.runtime.metadata.thread_counts(threads)
+    }
     titles, posts = await scope.load_titles(threads), list[ArchivePost]()
     for first in firsts:
         applied = threads[first.id].applied_tags if first.id in threads else ()
         tags = [redact(t.name) for t in scope.channel.available_tags if t.id in applied and t.name]
-        posts.append(
-            ArchivePost(id=first.id, title=titles.get(first.id, ""), tags=tags, first=first)
+        post = ArchivePost(
+            id=first.id,
+            title=titles.get(first.id, ""),
+            tags=tags,
+            first=first,
+            reply_count=counts.get(first.id, 0),
         )
+        posts.append(post)
     return posts
 
 

@@ -73,6 +73,14 @@ def file_path(post_path: str, message_id: int, file: Attachment) -> str:
     return f"{post_path}/files/{message_id}/{file.id}/{quote(file.filename, safe='')}"
 
 
+def hue_of(id: int) -> int:
+    """Return the color of a user or guild, as `hueOf` in the client's `ui/Avatar.tsx` does."""
+    total = 7
+    for digit in str(id):
+        total = (total * 31 + ord(digit)) % 9973
+    return total % 12 * 30
+
+
 def mentioned_ids(text: str) -> set[int]:
     """Return the users, roles and channels in a text, including those that got no ping."""
     return {int(id) for _, id in _MENTION.findall(text)}

@@ -37,6 +37,8 @@ class ArchiveChannel(Struct, kw_only=True):
     links: dict[str, PageLink] = {}
     """The public pages that the topic refers to, by `Reference.key`."""
     guild_icon: str | None = None
+    tags: dict[int, str] = {}
+    """The names of a forum's tags, by ID."""
 
 
 class ArchiveMessage(Struct, kw_only=True):
@@ -62,6 +64,8 @@ class ArchiveMessage(Struct, kw_only=True):
     hidden_before: int = 0
     """How many of the page's omitted replies precede this one."""
     own_time_ms: int | None = None
+    hue: int = 0
+    """The author's color. Their ID stays off the page."""
 
     @property
     def sent_at_ms(self) -> int:
@@ -79,6 +83,10 @@ class ArchivePost(Struct, kw_only=True):
     title: str
     tags: list[str]
     first: ArchiveMessage
+    reply_count: int = 0
+    """Includes the replies that only members see, whose number the post's page states too."""
+    solution: PageLink | None = None
+    """The reply or other post that solves it, if that is public."""
 
 
 class ArchivePostList(Struct, kw_only=True):
@@ -99,3 +107,20 @@ class ArchivePostPage(Struct, kw_only=True):
     next_after: int | None
     previous_after: int = 0
     """The cursor of the page before this one, unless that is the first."""
+    answer: ArchiveMessage | None = None
+    """The public reply that solves the post. It may be among `replies` too."""
+
+
+class ArchiveHit(Struct):
+    """A post that a search has found, and its message that matches."""
+
+    post: ArchivePost
+    message: ArchiveMessage
+
+
+class ArchiveResults(Struct, kw_only=True):
+    """The best results of a search. `has_more` counts only public ones."""
+
+    channel: ArchiveChannel
+    hits: list[ArchiveHit]
+    has_more: bool

@@ -6,7 +6,6 @@ from datetime import UTC, datetime
 from functools import lru_cache
 from itertools import groupby
 from typing import Any
-from zlib import crc32
 
 from hearth.core.community.archive.parts import SPOILER_PREFIX, file_path
 from hearth.core.community.archive.views import ArchiveMessage, ArchivePart
@@ -45,11 +44,13 @@ def _format_day(day: int, pattern: str) -> str:
 
 
 @lru_cache(512)
-def avatar(name: str) -> Markup:
-    """Return an initial on a color that depends on the name."""
-    initial = next(filter(str.isalnum, name), name[:1]).upper()
-    template = '<span class="avatar" data-color="{}" aria-hidden="true">{}</span>'
-    return fill(template, crc32(name.encode()) % 6, initial)
+def avatar(name: str, hue: int, *, is_guild: bool = False) -> Markup:
+    """Return an initial on a color. As in the client, a guild also gets that of its last word."""
+    words = (next(filter(str.isalnum, word), "") for word in re.split(r"[\s_.-]+", name))
+    first, *others = [*filter(None, words)] or [name[:1]]
+    initials = first + others[-1] if is_guild and others else first
+    template = '<span class="avatar" data-hue="{}" aria-hidden="true">{}</span>'
+    return fill(template, hue, initials.upper())
 
 
 def _shorten(text: str, length: int) -> str:
@@ -147,13 +148,25 @@ class MessageView:
             title = _shorten(line or next(labels, ""), TITLE_LENGTH) or fallback
         return title, _shorten(text, SUMMARY_LENGTH)
 
+    def excerpt(self, query: str) -> Markup:
+        """Return the text around the first word of a search, with its words marked."""
+        text = single_line(self._content.text)
+        words = re.compile(
+            "({})".format("|".join(re.findall(r"\w+", query)) or "$^"), re.IGNORECASE
+        )
+        found = words.search(text)
+        if found and found.end() > SUMMARY_LENGTH // 2:
+            text = "…" + text[max(0, found.start() - SUMMARY_LENGTH // 4) :]
+        pieces = words.split(_shorten(text, SUMMARY_LENGTH))
+        return join(*(tag("mark", piece) if n % 2 else piece for n, piece in enumerate(pieces)))
+
     def byline(self, href: str) -> Markup:
         """Return the author and the date."""
         message, strings = self._message, self._texts.archive
         day = _format_day(message.sent_at_ms // 86_400_000, self._texts.notifications.day)
         return fill(
             '<div class="byline">{}<bdi class="author">{}</bdi>{}{}{}</div>',
-            avatar(message.author),
+            avatar(message.author, message.hue),
             message.author,
             tag("span.tag", strings.bot) if message.is_bot else "",
             page_link("a", fill('<time datetime="{}">{}</time>', self._sent_at, day), href),

@@ -2,15 +2,19 @@
 
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby, takewhile
-from typing import Any, TypeVar
+from typing import Any, NamedTuple, TypeVar
+from urllib.parse import urlencode
 
+from hearth.core.community.archive.parts import hue_of
 from hearth.core.community.archive.views import (
     ArchiveChannel,
+    ArchiveHit,
     ArchiveMessage,
     ArchivePart,
     ArchivePost,
     ArchivePostList,
     ArchivePostPage,
+    ArchiveResults,
 )
 from hearth.core.i18n.negotiation import get_translations
 from hearth.core.i18n.texts import pluralize
@@ -27,6 +31,8 @@ ATOM = "application/atom+xml"
 
 PAGE_BUDGET_BYTES = 256 * 1024
 """A page ends with the item that fills this. Cursors are IDs, so URLs stay valid."""
+
+MAX_QUERY_LENGTH = 100
 
 T = TypeVar("T")
 
@@ -48,6 +54,35 @@ class _Budget:
     def limit(self, items: Iterable[T]) -> Iterator[T]:
         """Yield items while there is room. Spend each one before taking the next."""
         return takewhile(lambda _: self.has_room, items)
+
+
+class _Place(NamedTuple):
+    """What the app opens for a reader who logs in or joins."""
+
+    channel: ArchiveChannel
+    post: ArchivePost | None = None
+    reply_id: int = 0
+
+    @property
+    def _ids(self) -> dict[str, int]:
+        if self.post is None:
+            return {"channel": self.channel.id}
+        if self.reply_id:
+            return {"channel": self.post.id, "message": self.reply_id}
+        if self.channel.is_forum:
+            return {"channel": self.post.id}
+        return {"channel": self.channel.id, "message": self.post.id}
+
+    @property
+    def login_path(self) -> str:
+        """The app's own path would send a logged-out reader back to the archive."""
+        ids = self.channel.guild_id, *self._ids.values()
+        return f"/login?next=/channels/{'/'.join(map(str, ids))}"
+
+    @property
+    def invite_path(self) -> str:
+        path = f"/invite/{self.channel.invite_code}"
+        return f"{path}?{urlencode(self._ids)}" if self.post else path
 
 
 class Pages:
@@ -76,43 +111,55 @@ class Pages:
             more = tag("a", self._strings.more_communities, href=later, rel="next")
         main = join(tag("h1", title), *sections, more and tag("nav.pages", more))
         path = f"/archive?after={after}" if after else "/archive"
-        return self._layout(title, self._metadata(title, "", path), main)
+        return self._layout(title, self.metadata(title, "", path), main)
 
-    async def channel(self, page: ArchivePostList, before: int) -> str:
-        """Return a page of a channel's posts."""
-        channel, strings, path = page.channel, self._strings, f"/archive/{page.channel.id}"
-        budget = _Budget()
-
-        def card(post: ArchivePost) -> Markup:
-            view = self._view(channel, post, post.first)
-            title, summary = view.title_and_summary(post.title, channel.name)
-            html = tag(
-                "section.post",
-                *(tag("img", src=url, alt="", loading="lazy") for url in view.previews[:1]),
-                tag("h2", tag("a", title, href=view.path), dir="auto"),
-                tag("p", summary, dir="auto"),
-                tag("div.row", view.byline(view.path), *_tags(post)),
-            )
-            return budget.spend(html)
-
+    async def channel(self, page: ArchivePostList, before: int, tag_id: int = 0) -> str:
+        """Return a page of a channel's posts, or of those with a tag."""
+        channel, strings, budget = page.channel, self._strings, _Budget()
         renderer = HtmlRenderer(self._texts, {}, links=channel.links)
         topic = render_parts(renderer, [ArchivePart("markdown", channel.topic)])
-        cards = await self._map(card, budget.limit(page.posts))
+        cards = await self._map(
+            lambda post: budget.spend(self._card(channel, post)), budget.limit(page.posts)
+        )
         cursor = page.posts[len(cards) - 1].id if page.posts[len(cards) :] else page.next_before
-        older = f"{path}?before={cursor}"
+        newest = _list_path(channel, tag=tag_id)
+        older = _list_path(channel, tag=tag_id, before=cursor)
         main = join(
             tag("h1", channel.name, dir="auto"),
             tag("div.text topic", topic.html, dir="auto"),
+            self._search_form(channel),
+            self._tag_filter(channel, tag_id) if channel.tags else None,
             *(cards or [tag("p.note", strings.no_posts)]),
             tag(
                 "nav.pages",
-                tag("a", strings.newest_posts, href=path) if before else None,
+                tag("a", strings.newest_posts, href=newest) if before else None,
                 tag("a", strings.older_posts, href=older, rel="next") if cursor else None,
             ),
         )
-        own_path = f"{path}?before={before}" if before else path
-        head = self._metadata(channel.name, topic.text, own_path)
+        own_path = _list_path(channel, tag=tag_id, before=before)
+        head = self.metadata(channel.name, topic.text, own_path)
         return self._layout(channel.name, head, main, channel)
+
+    async def search(self, results: ArchiveResults, query: str) -> str:
+        """Return the results of a search, which search engines must not index."""
+        channel, strings = results.channel, self._strings
+
+        def card(hit: ArchiveHit) -> Markup:
+            return self._card(
+                channel, hit.post, (self._view(channel, hit.post, hit.message), query)
+            )
+
+        cards = await self._map(card, results.hits)
+        main = join(
+            tag("a.back", tag("bdi", channel.name), href=_list_path(channel)),
+            tag("h1", strings.search),
+            self._search_form(channel, query),
+            *cards,
+            tag("p.note", strings.no_results) if query and not cards else None,
+            tag("p.note", strings.more_results) if results.has_more else None,
+        )
+        head = tag("meta", name="robots", content="noindex")
+        return self._layout(strings.search, head, main, channel)
 
     async def post(self, page: ArchivePostPage, after: int) -> str:
         """Return a post with a page of its replies. Each page is its own canonical URL."""
@@ -122,6 +169,9 @@ class Pages:
         path = f"{first.path}?after={after}" if after else first.path
         authors = {message.id: message.author for message in (post.first, *page.replies)}
         budget, comments = _Budget(), list[dict[str, Any]]()
+        # A reply's permalink has the cursor just before it.
+        linked_id = next((reply.id for reply in page.replies if reply.id == after + 1), 0)
+        place = _Place(channel, post, linked_id)
 
         def reply(message: ArchiveMessage) -> Markup:
             view = self._view(channel, post, message)
@@ -151,7 +201,7 @@ class Pages:
             tag("p.note", pluralize(strings.hidden, hidden)) if hidden else None,
             tag(
                 "nav.pages",
-                tag("a", strings.open, href=_client_path(channel, post), rel="nofollow"),
+                tag("a", strings.open, href=place.login_path, rel="nofollow"),
                 tag("a", strings.more_replies, href=later, rel="next") if cursor else None,
             ),
         )
@@ -163,8 +213,8 @@ class Pages:
             "mainEntityOfPage": self._origin + first.path,
             "comment": comments,
         }
-        head = self._metadata(title, summary, path, "article", first.images)
-        return self._layout(title, join(head, json_ld(data)), main, channel, post)
+        head = self.metadata(title, summary, path, "article", first.images)
+        return self._layout(title, join(head, json_ld(data)), main, channel, place)
 
     async def feed(self, page: ArchivePostList) -> str:
         """Return the Atom feed of the newest posts. Those beyond the budget get a summary."""
@@ -196,6 +246,64 @@ class Pages:
             title, hint = self._strings.not_found, self._strings.not_public
         return self._layout(title, "", join(tag("h1", title), tag("p.topic", hint)))
 
+    def preview(self, page: ArchivePostPage, path: str) -> tuple[str, Markup]:
+        """Return the title and the metadata of a post, for a link to the app."""
+        view = self._view(page.channel, page.post, page.post.first)
+        title, summary = view.title_and_summary(page.post.title, page.channel.name)
+        return title, self.metadata(title, summary, path, "article", view.images)
+
+    def _card(
+        self, channel: ArchiveChannel, post: ArchivePost, hit: tuple[MessageView, str] | None = None
+    ) -> Markup:
+        """Return a post in a list. A search's `hit` is the matching message and the query."""
+        view, strings = self._view(channel, post, post.first), self._strings
+        title, summary = view.title_and_summary(post.title, channel.name)
+        shown = view
+        if hit is not None:
+            shown, query = hit
+            summary = shown.excerpt(query)
+        count = pluralize(strings.replies, post.reply_count)
+        return tag(
+            "section.post",
+            *(tag("img", src=url, alt="", loading="lazy") for url in view.previews[:1]),
+            tag("h2", tag("a", title, href=shown.permalink), dir="auto"),
+            tag("p", summary, dir="auto"),
+            tag(
+                "div.row",
+                shown.byline(shown.permalink),
+                *_tags(post),
+                tag("span.count", count) if post.reply_count else None,
+                post.solution and tag("span.solved", strings.solved),
+            ),
+        )
+
+    def _search_form(self, channel: ArchiveChannel, query: str = "") -> Markup:
+        label = self._strings.search
+        field = tag(
+            "input",
+            type="search",
+            name="q",
+            value=query,
+            maxlength=MAX_QUERY_LENGTH,
+            required="",
+            aria_label=label,
+            dir="auto",
+        )
+        action = f"/archive/{channel.id}/search"
+        return tag("form", field, tag("button", label), action=action, role="search")
+
+    def _tag_filter(self, channel: ArchiveChannel, current_id: int) -> Markup:
+        links = (
+            tag(
+                "a.tag",
+                tag("bdi", name),
+                href=_list_path(channel, tag=id),
+                aria_current="page" if id == current_id else None,
+            )
+            for id, name in {0: self._strings.all_tags, **channel.tags}.items()
+        )
+        return tag("div.row", *links)
+
     def _view(
         self,
         channel: ArchiveChannel,
@@ -207,9 +315,10 @@ class Pages:
         path = f"/archive/{channel.id}/{post.id}"
         return MessageView(message, self._texts, self._origin, path, in_feed=in_feed)
 
-    def _metadata(
+    def metadata(
         self, title: str, summary: str, path: str, type: str = "website", images: Sequence[str] = ()
     ) -> Markup:
+        """Return a page's canonical URL, and the tags for link previews."""
         graph = {
             "type": type,
             "title": title,
@@ -227,24 +336,31 @@ class Pages:
             *(tag("meta", property=f"og:{key}", content=v) for key, v in graph.items() if v),
         )
 
+    def _entry_links(self, place: _Place) -> Markup:
+        strings = self._strings
+        if place.channel.invite_code is None:
+            return tag("a.join", strings.open, href=place.login_path, rel="nofollow")
+        return join(
+            tag("a.login", strings.log_in, href=place.login_path, rel="nofollow"),
+            tag("a.join", strings.join, href=place.invite_path, rel="nofollow"),
+        )
+
     def _layout(
         self,
         title: str,
         head: str,
         main: Markup,
         channel: ArchiveChannel | None = None,
-        post: ArchivePost | None = None,
+        place: _Place | None = None,
     ) -> str:
         identity, strings = self._identity, self._strings
-        site, home, button = identity.name, "/", None
+        site, home = identity.name, "/"
+        button = tag("a.login", strings.log_in, href="/login", rel="nofollow")
         icon = tag("img.icon", src=identity.icon_url(), alt="")
         links = [(strings.title, "/archive"), *identity.legal_links(self._texts)]
         if channel is not None:
-            site, home, code = channel.guild_name, f"/archive/{channel.id}", channel.invite_code
-            target = _invite_path(channel, post) if code else _client_path(channel, post)
-            icon = _guild_icon(channel)
-            label = strings.join if code else strings.open
-            button = tag("a.join", label, href=target, rel="nofollow")
+            site, home, icon = channel.guild_name, _list_path(channel), _guild_icon(channel)
+            button = self._entry_links(place or _Place(channel))
             links.insert(1, (strings.feed, feed := f"{home}/feed.xml"))
             head = join(tag("link", rel="alternate", type=ATOM, href=feed), head)
         head = tag(
@@ -271,23 +387,11 @@ def _tags(post: ArchivePost) -> list[Markup]:
 
 def _guild_icon(channel: ArchiveChannel) -> Markup:
     if channel.guild_icon is None:
-        return avatar(channel.guild_name)
+        return avatar(channel.guild_name, hue_of(channel.guild_id), is_guild=True)
     url = f"/cdn/icons/{channel.guild_id}/{channel.guild_icon}.png?size=128"
     return tag("img.icon", src=url, alt="", loading="lazy")
 
 
-def _invite_path(channel: ArchiveChannel, post: ArchivePost | None) -> str:
-    """Return the invite link. Its query tells the client what to open after the reader joins."""
-    path = f"/invite/{channel.invite_code}"
-    if post is None:
-        return path
-    if channel.is_forum:
-        return f"{path}?channel={post.id}"
-    return f"{path}?channel={channel.id}&message={post.id}"
-
-
-def _client_path(channel: ArchiveChannel, post: ArchivePost | None = None) -> str:
-    guild = f"/channels/{channel.guild_id}"
-    if post is None:
-        return f"{guild}/{channel.id}"
-    return f"{guild}/{post.id}" if channel.is_forum else f"{guild}/{channel.id}/{post.id}"
+def _list_path(channel: ArchiveChannel, **filters: int | None) -> str:
+    query = urlencode({name: value for name, value in filters.items() if value})
+    return f"/archive/{channel.id}?{query}" if query else f"/archive/{channel.id}"

@@ -3,7 +3,9 @@
 import asyncio
 import math
 import re
+import time
 from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from functools import partial
 from typing import TypeVar
 
@@ -12,20 +14,23 @@ from aiohttp import web
 from hearth.actions.community.archive.reads import (
     get_archive_file,
     get_archive_post,
+    get_archive_preview,
     get_archive_sitemap,
     list_archive_channels,
     list_archive_guilds,
     list_archive_posts,
     list_archive_sitemaps,
 )
+from hearth.actions.community.archive.search import ArchiveSearch, search_archive
 from hearth.core.community.archive.views import ArchiveChannel
-from hearth.core.errors import ROUTE_NOT_FOUND, ApiError
+from hearth.core.errors import INDEX_NOT_READY, ROUTE_NOT_FOUND, ApiError
 from hearth.core.i18n.negotiation import get_translations
 from hearth.core.ids import MAX_ID
 from hearth.core.operations import SYSTEM, Handler
 from hearth.core.rate_limits import Rate
 from hearth.core.text.markup import tag
-from hearth.net.rest.archive.pages import ATOM, Pages
+from hearth.net.rest.archive.app_links import APP_LINK, PublicPage, find_public_page
+from hearth.net.rest.archive.pages import ATOM, MAX_QUERY_LENGTH, Pages
 from hearth.net.rest.archive.style import STYLE, STYLE_PATH, STYLE_VERSION
 from hearth.net.rest.archive.throttle import Throttle
 from hearth.net.rest.cached_documents import CachedDocument
@@ -39,6 +44,16 @@ T = TypeVar("T")
 PAGES_PER_ADDRESS, PAGES_IN_TOTAL = Rate(30, per=15), Rate(40, per=4)
 FILES_PER_ADDRESS, FILES_IN_TOTAL = Rate(600, per=60), Rate(1200, per=30)
 """A page has at most 510 files."""
+
+SEARCHES_PER_ADDRESS, SEARCHES_IN_TOTAL = Rate(10, per=60), Rate(30, per=30)
+
+MAX_CONCURRENT_SEARCHES = 4
+
+SEARCH_TIME_STEP_S = 0.25
+"""A search takes a multiple of this, so that its duration doesn't reveal a hidden match."""
+
+PREVIEW_TIMEOUT_S = 0.5
+"""Members wait for the same response, so the app's page goes out without a preview after this."""
 
 SITEMAP_COST = 5
 """A sitemap counts as this many pages."""
@@ -62,6 +77,8 @@ ROUTES = {
     "directory": re.compile(r"/archive"),
     "channel": re.compile(r"/archive/(\d+)"),
     "feed": re.compile(r"/archive/(\d+)/feed\.xml"),
+    "search": re.compile(r"/archive/(\d+)/search"),
+    "app link": re.compile(f"/archive{APP_LINK}"),
     "post": re.compile(r"/archive/(\d+)/(\d+)"),
     "file": re.compile(r"/archive/(\d+)/(\d+)/files/(\d+)/(\d+)/[^/]+"),
     # Sitemaps are at the root, because one may list only URLs below its own directory.
@@ -75,15 +92,15 @@ _XML = '<?xml version="1.0" encoding="utf-8"?>'
 _HEADERS = {
     "Cache-Control": CACHE_REVALIDATE,
     "Content-Security-Policy": "default-src 'none'; style-src 'self'; img-src 'self'; "
-    "font-src 'self'; media-src 'self'; form-action 'none'; base-uri 'none'; "
+    "font-src 'self'; media-src 'self'; form-action 'self'; base-uri 'none'; "
     "frame-ancestors 'none'",
     "Referrer-Policy": "no-referrer",
 }
 
-# Link previews obey this file too, so invites and their icons stay allowed.
+# Link previews obey this file too, so invites, their icons and links to the app stay allowed.
 _ROBOTS = """User-agent: *
 Disallow: /api/
-Disallow: /channels/
+Disallow: /archive/*/search
 
 Sitemap: {origin}/sitemap.xml
 """
@@ -96,6 +113,9 @@ class ArchiveRoutes:
         self._runtime = runtime
         self._page_throttle = Throttle(runtime, PAGES_PER_ADDRESS, PAGES_IN_TOTAL, workers)
         self._file_throttle = Throttle(runtime, FILES_PER_ADDRESS, FILES_IN_TOTAL, workers)
+        self._link_throttle = Throttle(runtime, PAGES_PER_ADDRESS, PAGES_IN_TOTAL, workers)
+        self._search_throttle = Throttle(runtime, SEARCHES_PER_ADDRESS, SEARCHES_IN_TOTAL, workers)
+        self._searching = asyncio.Semaphore(MAX_CONCURRENT_SEARCHES)
         self._style = CachedDocument(STYLE, "text/css; charset=utf-8")
         self._rendering = asyncio.Semaphore(MAX_CONCURRENT_PAGES)
         self._refusing = asyncio.Semaphore(MAX_CONCURRENT_REFUSALS)
@@ -112,14 +132,19 @@ class ArchiveRoutes:
                 response.headers["Cache-Control"] = CACHE_FOREVER
             return response
         is_file = route == "file"
-        if self._runtime.shedder.is_overloaded or (not is_file and self._rendering.locked()):
+        is_full = self._rendering.locked() or (route == "search" and self._searching.locked())
+        if self._runtime.shedder.is_overloaded or (not is_file and is_full):
             return await self._refuse(request, RETRY_AFTER_S)
         throttle = self._file_throttle if is_file else self._page_throttle
+        if route == "search":
+            throttle = self._search_throttle
         if wait_s := throttle.admit(address, SITEMAP_COST if path.startswith("/sitemap") else 1):
             return await self._refuse(request, wait_s)
         try:
             if is_file:
                 return await self._serve_file(request, ids)
+            if route == "app link":
+                return await self._redirect(path.removeprefix("/archive"))
             async with self._rendering:
                 text, type = await self._render(request, route, ids)
                 content_type = f"{type}; charset=utf-8"
@@ -128,10 +153,41 @@ class ArchiveRoutes:
                 )
             return document.respond(request)
         except ApiError as error:
-            status = error.error.status
+            status = 503 if error.error is INDEX_NOT_READY else error.error.status
             page = self._pages(_language(request)).error(status)
             headers = _HEADERS | ({} if status == 404 else {"Retry-After": str(RETRY_AFTER_S)})
             return web.Response(status=status, text=page, content_type="text/html", headers=headers)
+
+    async def describe_link(self, path: str, address: str) -> PublicPage | None:
+        """Return the public page for a path of the app. This never keeps a member waiting."""
+        path = path.removesuffix("/")
+        if not re.fullmatch(APP_LINK, path):
+            return None
+        if not self._runtime.shedder.is_overloaded and not self._link_throttle.admit(address):
+            with suppress(ApiError, TimeoutError):
+                async with asyncio.timeout(PREVIEW_TIMEOUT_S):
+                    return await self._load_preview(path)
+        return PublicPage(f"/archive{path}")  # That route repeats the lookup, only for visitors.
+
+    async def _load_preview(self, path: str) -> PublicPage | None:
+        link = await find_public_page(self._runtime, path)
+        if link is None:
+            return None
+        page_path = link.path.partition("#")[0]
+        route, ids = _find_route(page_path.partition("?")[0])
+        if route != "post":
+            return PublicPage(
+                link.path, link.name, self._pages("").metadata(link.name, "", page_path)
+            )
+        params = {"channel_id": int(ids[0]), "post_id": int(ids[1])}
+        page = await dispatch(self._runtime, get_archive_preview, SYSTEM, params)
+        return PublicPage(link.path, *self._pages(page.channel.locale).preview(page, page_path))
+
+    async def _redirect(self, path: str) -> web.Response:
+        await self._page_throttle.pause(READ_CPU_S)
+        link = await find_public_page(self._runtime, path)
+        location = f"/login?next={path}" if link is None else link.path
+        return web.Response(status=302, headers=_HEADERS | {"Location": location})
 
     async def _refuse(self, request: web.BaseRequest, wait_s: float) -> web.Response:
         if not self._refusing.locked():
@@ -146,6 +202,8 @@ class ArchiveRoutes:
         """Return a document and its content type."""
         if route in ("channel", "feed", "post"):
             return await self._render_channel(request, route, [*map(_parse_id, ids)])
+        if route == "search":
+            return await self._render_search(_parse_id(ids[0]), request.query.get("q", ""))
         after = _parse_id(request.query.get("after", "0")) if route == "directory" else 0
         if route == "directory" and (channels := await self._list_channels(after)):
             locales = {channel.locale for channel in channels}
@@ -175,11 +233,23 @@ class ArchiveRoutes:
             return _XML + await self._pages(page.channel.locale).feed(page), ATOM
         if route == "channel":
             before = _parse_id(request.query.get("before", "0"))
-            page = await self._read(list_archive_posts, channel_id=channel_id, before=before)
-            return await self._pages(page.channel.locale).channel(page, before), "text/html"
+            tag_id = _parse_id(request.query.get("tag", "0"))
+            page = await self._read(
+                list_archive_posts, channel_id=channel_id, before=before, tag_id=tag_id
+            )
+            return await self._pages(page.channel.locale).channel(page, before, tag_id), "text/html"
         id, after = ids[1], _parse_id(request.query.get("after", "0"))
         page = await self._read(get_archive_post, channel_id=channel_id, post_id=id, after=after)
         return await self._pages(page.channel.locale).post(page, after), "text/html"
+
+    async def _render_search(self, channel_id: int, query: str) -> tuple[str, str]:
+        body = ArchiveSearch(query.strip()[:MAX_QUERY_LENGTH])
+        params = {"channel_id": channel_id}
+        async with self._searching:
+            started_at = time.monotonic()
+            results = await dispatch(self._runtime, search_archive, SYSTEM, params, body)
+            await asyncio.sleep((started_at - time.monotonic()) % SEARCH_TIME_STEP_S)
+        return await self._pages(results.channel.locale).search(results, body.text), "text/html"
 
     async def _render_sitemap(self, root: str, entry: str, paths: Iterable[str]) -> tuple[str, str]:
         urls = (self._runtime.settings.origin + path for path in paths)

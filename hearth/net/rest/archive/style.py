@@ -29,6 +29,9 @@ def _font_faces() -> str:
     )
 
 
-STYLE = _font_faces().encode() + Path(__file__).with_name("style.css").read_bytes()
+_HUES = "".join(f'[data-hue="{hue}"] {{ --hue: {hue}; }}\n' for hue in range(0, 360, 30))
+"""The pages' security policy forbids inline styles."""
+
+STYLE = (_font_faces() + _HUES).encode() + Path(__file__).with_name("style.css").read_bytes()
 STYLE_PATH = "/archive/style.css"
 STYLE_VERSION = sha256(STYLE).hexdigest()[:8]

@@ -8,6 +8,7 @@ from hearth.core.users.auth.models import ACTIVE
 from hearth.store.metadata.base import BaseQueries, is_live_sql
 from hearth.store.metadata.queries.channels import CHANNELS, IS_DELETED
 from hearth.store.metadata.queries.sanctions import suspended_condition
+from hearth.store.metadata.queries.threads import HAS_TAG
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import SqlConnection
 
@@ -96,10 +97,14 @@ class ArchiveQueries(BaseQueries):
 
         return await self._database.read(read)
 
-    async def post_ids(self, forum_id: int, before: int, limit: int) -> list[int]:
-        """Return a forum's newest undeleted posts below an ID."""
-        source = f"{_POSTS} AND id < ? AND NOT {IS_DELETED} ORDER BY id DESC LIMIT ?"
-        return await self._ids("id", source, forum_id, before, limit)
+    async def post_ids(self, forum_id: int, before: int, limit: int, tag_id: int = 0) -> list[int]:
+        """Return a forum's newest undeleted posts below an ID, or only those with a tag."""
+        source = f"{_POSTS} AND id < ? AND NOT {IS_DELETED}"
+        parameters: list[int | str] = [forum_id, before]
+        if tag_id:
+            source += f" AND {HAS_TAG}"
+            parameters.append(f"%,{tag_id},%")
+        return await self._ids("id", f"{source} ORDER BY id DESC LIMIT ?", *parameters, limit)
 
     async def post_cursors(self, forum_id: int, step: int) -> list[int]:
         """Return the post that follows each full page of `step` posts, counted from the oldest."""

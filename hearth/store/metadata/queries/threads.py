@@ -22,6 +22,9 @@ THREAD_COUNTS = Table(
     ThreadCount, "thread_counts", ["thread_id"], parents=[("channels", "thread_id")]
 )
 
+HAS_TAG = "replace(replace(applied_tags, '[', ','), ']', ',') LIKE ?"
+"""Its parameter is `%,ID,%`."""
+
 _JOINED = "EXISTS (SELECT 1 FROM thread_members WHERE thread_id = channels.id AND user_id = ?)"
 _LAST_ID = "coalesce((SELECT last_id FROM thread_counts WHERE thread_id = channels.id), 0)"
 _SENT_AFTER = "id IN (SELECT thread_id FROM thread_counts WHERE last_id > ?)"
@@ -82,8 +85,7 @@ def _filter_sql(connection: SqlConnection, criteria: ThreadFilter) -> tuple[str,
     if criteria.status:
         conditions.append(_STATUSES[criteria.status])
     if criteria.tags:
-        has = "replace(replace(applied_tags, '[', ','), ']', ',') LIKE ?"
-        joined = (" AND " if criteria.all_tags else " OR ").join([has] * len(criteria.tags))
+        joined = (" AND " if criteria.all_tags else " OR ").join([HAS_TAG] * len(criteria.tags))
         conditions.append(f"({joined})")
         parameters += [f"%,{tag_id},%" for tag_id in criteria.tags]
     where = f"WHERE {' AND '.join(conditions)}"
