@@ -155,7 +155,9 @@ export function around(channelId: Id, messageId: Id): Promise<void> {
     // Without events, `newest` may be only the first of many unread messages.
     const mayContinue = !isLive(channelId) && found.filter(({ id }) => compare(id, messageId) > 0).length >= PAGE / 2;
     const atEnd = !mayContinue && (!newest || compare((found[0] as Message).id, newest) >= 0);
-    place(channelId, found, "around", { atStart: false, atEnd }, false, since);
+    // A post starts at its own ID, unless older messages were moved into it.
+    const atStart = messageId === channelId && compare((found.at(-1) as Message).id, channelId) >= 0;
+    place(channelId, found, "around", { atStart, atEnd }, false, since);
   });
 }
 

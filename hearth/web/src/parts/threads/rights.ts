@@ -1,13 +1,13 @@
 // The actions that the person can take on a thread, and the words for its kind.
-import { ChannelFlag, isArchived, isForum } from "../../core/threads/threads.ts";
+import { ChannelFlag, isArchived } from "../../core/threads/threads.ts";
 import { type Channel, ChannelType } from "../../core/api/types.ts";
 import { threads as text } from "../../i18n/threads.ts";
-import { channels, may } from "../../store/guilds/channels.ts";
+import { channels, isPost, may } from "../../store/guilds/channels.ts";
 import { myId } from "../../store/users/session.ts";
 
 export const parentOf = (thread: Channel): Channel | undefined => channels[thread.parent_id ?? ""];
 
-export const isPost = (thread: Channel): boolean => isForum(parentOf(thread));
+export { isPost };
 
 export const wordsFor = (thread: Channel) => (isPost(thread) ? text.post : text.thread);
 

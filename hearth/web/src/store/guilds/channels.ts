@@ -51,6 +51,9 @@ export function isWritten(channel: Channel | undefined): boolean {
   return channel !== undefined && WRITTEN.has(channel.type);
 }
 
+/** Return whether a channel is a post in a forum. */
+export const isPost = (channel: Channel): boolean => isForum(channels[channel.parent_id ?? ""]);
+
 export function isPrivate(channel: Channel): boolean {
   return channel.type === ChannelType.DM || channel.type === ChannelType.GROUP_DM;
 }

@@ -5,7 +5,7 @@ import type { UnreadStateObject } from "../../core/api/schema.ts";
 import { compare, createdMs, newer, rawIdAt } from "../../core/api/snowflake.ts";
 import { isAside, isForum, isThread } from "../../core/threads/threads.ts";
 import { type Channel, type Id, type Message, type ReadState } from "../../core/api/types.ts";
-import { channels, hasMessageAccess, headBeforeEvent, isPrivate, isWritten } from "../guilds/channels.ts";
+import { channels, hasMessageAccess, headBeforeEvent, isPost, isPrivate, isWritten } from "../guilds/channels.ts";
 import type { Reducers } from "../events.ts";
 import { guilds, memberOf } from "../guilds/guilds.ts";
 import { hasOwnKeyword, hasPreferences, isUserMessage } from "./alerts.ts";
@@ -42,6 +42,9 @@ export function lastRead(channel: Channel): Id {
   return joined ? rawIdAt(Date.parse(joined)) : "0";
 }
 
+/** Return whether the person has read anything in a channel. */
+export const hasReadMark = (channel: Channel): boolean => (reads[channel.id]?.last ?? "0") !== "0";
+
 const hasBadge = (channel: Channel): boolean => !isAside(channel) && hasMessageAccess(channel);
 
 export function mentionsIn(channel: Channel): number {
@@ -50,11 +53,12 @@ export function mentionsIn(channel: Channel): number {
 }
 
 /** Return whether a channel has new messages or posts, muted or not. */
-export const hasNews = (channel: Channel): boolean => isNewIn(channel, channel.last_message_id);
+export const hasNews = (channel: Channel): boolean => hasBadge(channel) && isNewIn(channel, channel.last_message_id);
 
-/** Return whether a message or post counts as unread. */
+/** Return whether a message or post counts as unread. A post keeps its reader's place even without a badge. */
 export function isNewIn(channel: Channel, id: Id | null | undefined): boolean {
-  if (!(isWritten(channel) || isForum(channel)) || !id || !hasBadge(channel)) return false;
+  if (!(isWritten(channel) || isForum(channel)) || !id || !hasMessageAccess(channel)) return false;
+  if (isAside(channel) && !isPost(channel)) return false;
   return compare(id, lastRead(channel)) > 0;
 }
 

@@ -4,7 +4,7 @@ import { reasonOf } from "../notifications/alertRules.ts";
 import { channels, expectThreads, may, noteThreads } from "../guilds/channels.ts";
 import { apply } from "../index.ts";
 import { setPlace } from "../shell/place.ts";
-import { guildBadge, hasNews } from "../notifications/reads.ts";
+import { guildBadge, hasNews, isNewIn } from "../notifications/reads.ts";
 
 const me = { id: "1", username: "ann", global_name: null, avatar: null };
 const bob = { ...me, id: "2", username: "bob" };
@@ -98,4 +98,15 @@ test("a response doesn't undo an update that has overtaken it", () => {
   expect([channels[OTHER]?.name, channels[OTHER]?.member, channels[MINE]?.name]).toEqual(["[Deleted]", { user_id: me.id }, "renamed"]);
   noteLater([thread(OTHER, { name: "restored" })]);
   expect(channels[OTHER]?.name).toBe("restored");
+});
+
+test("a post that the person doesn't follow keeps their place, but has no badge", () => {
+  noteThreads([thread(OTHER), thread(id(12), { parent_id: FORUM })]);
+  apply("MESSAGE_CREATE", message(20, OTHER));
+  apply("MESSAGE_CREATE", message(21, id(12)));
+  const post = channels[id(12)] as Channel;
+  expect(isNewIn(channels[OTHER] as Channel, id(20))).toBe(false);
+  expect(isNewIn(post, id(21))).toBe(true);
+  expect(hasNews(post)).toBe(false);
+  expect(guildBadge(GUILD).unread).toBe(false);
 });

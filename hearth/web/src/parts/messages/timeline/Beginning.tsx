@@ -4,7 +4,7 @@ import { isThread } from "../../../core/threads/threads.ts";
 import { type Channel, ChannelType } from "../../../core/api/types.ts";
 import { markup } from "../../../i18n/markup.ts";
 import { messages } from "../../../i18n/messages.ts";
-import { isVoice, may } from "../../../store/guilds/channels.ts";
+import { isPost, isVoice, may } from "../../../store/guilds/channels.ts";
 import { guilds } from "../../../store/guilds/guilds.ts";
 import { isDeleted, users } from "../../../store/users/users.ts";
 import { Button } from "../../../ui/Button.tsx";
@@ -42,6 +42,9 @@ export function Beginning(props: { channel: Channel; name: string }): JSX.Elemen
           </>
         }
       >
+        <Match when={isPost(props.channel)}>
+          <h2 dir="auto">{props.name}</h2>
+        </Match>
         <Match when={isThread(props.channel)}>
           <span class={styles.sign}>
             <Icon name="thread" size={32} />

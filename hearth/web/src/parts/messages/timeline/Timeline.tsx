@@ -4,6 +4,7 @@ import { isApplePhone } from "../../../core/shell/ios.ts";
 import type { Channel } from "../../../core/api/types.ts";
 import { common } from "../../../i18n/common.ts";
 import { messages as texts } from "../../../i18n/messages.ts";
+import { isPost } from "../../../store/guilds/channels.ts";
 import { interacting } from "../../../store/messages/ephemeral.ts";
 import { HISTORY_END, placesAfterLoss } from "../../../store/messages/losses.ts";
 import { stretches } from "../../../store/messages/messages.ts";
@@ -108,7 +109,7 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
         onTouchStart={release}
         onKeyDown={(event) => visit().move(event)}
       >
-        <div ref={content} class={styles.content}>
+        <div ref={content} class={styles.content} data-post={isPost(props.channel) || undefined}>
           <Show when={!visit().readable()}>
             <p class={styles.note}>{texts.timeline.noHistory}</p>
           </Show>

@@ -3,9 +3,9 @@ import { unwrap } from "solid-js/store";
 import { compare, createdMs, newer } from "../../../core/api/snowflake.ts";
 import type { Channel, Id } from "../../../core/api/types.ts";
 import { serverNow } from "../../../core/time/serverClock.ts";
-import { isLive } from "../../../store/guilds/channels.ts";
+import { isLive, isPost } from "../../../store/guilds/channels.ts";
 import { messages, stretches } from "../../../store/messages/messages.ts";
-import { isNewIn, lastRead } from "../../../store/notifications/reads.ts";
+import { hasReadMark, isNewIn, lastRead } from "../../../store/notifications/reads.ts";
 import { myId, session } from "../../../store/users/session.ts";
 
 /** A message that arrives this shortly before a key press wasn't read. */
@@ -16,6 +16,10 @@ export const newestIn = (channel: Channel): Id | null | undefined =>
   newer(channel.last_message_id, stretches[channel.id]?.ids.at(-1));
 
 export const hasUnread = (channel: Channel): boolean => isNewIn(channel, newestIn(channel));
+
+/** Return whether a channel is a post that opens at its first message: it was never read, or has nothing else. */
+export const opensAtStart = (channel: Channel): boolean =>
+  isPost(channel) && (!hasReadMark(channel) || (!channel.message_count && !hasUnread(channel)));
 
 const isMine = (id: Id) => messages[id]?.author.id === myId();
 

@@ -19,7 +19,7 @@ import { attention } from "./attention.ts";
 import { markChannelAsRead } from "../../notifications/reading.ts";
 import { type Backlog, followBacklog, onReadElsewhere, onRewind } from "./backlog.ts";
 import { dropsFarRows } from "./far.ts";
-import { hasUnread, newestIn, visibleRows } from "./progress.ts";
+import { hasUnread, newestIn, opensAtStart, visibleRows } from "./progress.ts";
 import { nextRows, type Rows } from "./rows.ts";
 import { isReturning, rememberSpot, spotIn, takeReturn } from "./spots.ts";
 import { unreadNews } from "./unread.ts";
@@ -36,6 +36,8 @@ const PART = 17;
 const FIRST = 10;
 /** Page Up and Page Down leave a few lines of the last page in view. */
 const PAGE_FRACTION = 0.85;
+/** Room above a post's first message for the longest title. */
+const TITLE_PX = 200;
 
 /** The parts of a timeline that outlive a visit. */
 interface Surface {
@@ -61,14 +63,16 @@ export function createVisit(opened: Channel, { list, setList, made, shown, first
   let hasEnded = false;
   onCleanup(() => (hasEnded = true));
   readAgain(id);
-  // New messages stay marked as long as the channel is on screen.
-  const [newAfter, setNewAfter] = createSignal(hasUnread(opened) ? lastRead(opened) : null);
   // A review starts at the first unread message, and leaves the read mark to its caller.
   const isReview = isCatchingUp();
   const linked = () => (!isReview && place().channel === id ? place().message : null);
   const returned = takeReturn(id);
   const opensAtLink = returned === undefined && linked() !== null;
-  let was = isReview || opensAtLink || returned === null ? undefined : (returned ?? spotIn(id));
+  /** The top of a post, whose first message has the post's ID. */
+  const start: Spot | undefined = !isReview && !opensAtLink && opensAtStart(opened) ? { key: id, under: TITLE_PX } : undefined;
+  // New messages stay marked as long as the channel is on screen. Where everything is new, a mark says nothing.
+  const [newAfter, setNewAfter] = createSignal(hasUnread(opened) && !start ? lastRead(opened) : null);
+  let was = isReview || opensAtLink || returned === null ? undefined : (returned ?? spotIn(id) ?? start);
   /** Whether the channel opens elsewhere than at its end: at the last position, or at the first unread message. */
   let away = !opensAtLink && (was !== undefined || newAfter() !== null);
   const [stuck, setStuck] = createSignal(!away);
@@ -274,7 +278,12 @@ export function createVisit(opened: Channel, { list, setList, made, shown, first
   };
 
   /** Scroll to where the reader left, or to the first unread message. Return whether that row is loaded. */
-  const restore = () => (was ? anchor.putBack(was) : anchor.hold(news.first() ?? "", 0.2));
+  const restore = () => {
+    if (!was) return anchor.hold(news.first() ?? "", 0.2);
+    // A post's first message may have been deleted.
+    const hasLostStart = was === start && stretch()?.atStart;
+    return anchor.putBack(hasLostStart ? { ...was, key: shown()[0] ?? "" } : was);
+  };
 
   /** Show the cached messages without waiting for the server. */
   const showCached = async () => {
