@@ -42,6 +42,8 @@ export const messages = texts("messages", {
   undo: "Undo",
   more: "More",
   bot: "Bot",
+  asker: "OP",
+  askerTitle: "Original poster",
   imported: "Imported",
   app: "APP",
   webhook: "About this webhook",

@@ -31,7 +31,6 @@ export const threads = texts("threads", {
     delete: "Delete post",
     archived: "This post is closed. Send a message to reopen it.",
     locked: "This post is locked.",
-    notJoined: "Follow this post to see it in your channel list.",
     members: "Following",
   },
   pin: "Pin post",

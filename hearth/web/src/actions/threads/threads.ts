@@ -2,13 +2,15 @@
 import { batch } from "solid-js";
 import { request } from "../../api/client.ts";
 import type { MessageIntent } from "../../core/messages/editor/shorthand.ts";
+import type { PostStatus } from "../../core/threads/answers.ts";
 import type { ThreadMember } from "../../core/threads/threads.ts";
-import { type Channel, ChannelType, type Id, type Member, type Message, MessageFlag } from "../../core/api/types.ts";
+import { type Channel, ChannelType, type Id, type Member, type Message, MessageFlag, type User } from "../../core/api/types.ts";
 import { bridgedChannel, channels, expectThreads, noteThreads } from "../../store/guilds/channels.ts";
 import { noteMember } from "../../store/guilds/guilds.ts";
 import { apply } from "../../store/index.ts";
 import { leaving } from "../../store/shell/place.ts";
 import { myId } from "../../store/users/session.ts";
+import { learn } from "../../store/users/users.ts";
 import { dropUpload, uploadsIn } from "../../store/messages/uploads.ts";
 import { resolveNames } from "../messages/editor/mentions.ts";
 import { meetMembers } from "../messages/messages.ts";
@@ -97,6 +99,12 @@ export async function listThreadMembers(id: Id, guildId: Id): Promise<Id[]> {
 
 export interface ThreadQuery {
   name?: string;
+  /** Words in the name or in a message. */
+  text?: string;
+  /** A title. The results are ranked by the words that they share with it. */
+  similar_to?: string;
+  status?: PostStatus;
+  limit?: number;
   /** Without it, both active and archived threads are found. */
   archived?: boolean;
   tag?: Id[];
@@ -109,15 +117,20 @@ export interface FoundThreads {
   members: ThreadMember[];
   has_more: boolean;
   first_messages?: Message[];
+  /** With `text`, one message of each thread that has its words. */
+  matching_messages?: Message[];
+  /** The authors of posts and of their last replies. */
+  users?: User[];
 }
 
 /** Return a page of a channel's threads, the newest first. The threads are in the store afterwards. */
 export async function findThreads(parentId: Id, query: ThreadQuery, offset: number): Promise<FoundThreads> {
   const noteFound = expectThreads();
   const found = await request<FoundThreads>("GET", `/channels/${parentId}/threads/search`, {
-    query: { ...query, name: query.name || undefined, sort_order: "desc", limit: PAGE, offset },
+    query: { limit: PAGE, ...query, name: query.name || undefined, sort_order: "desc", offset },
   });
+  batch(() => found.users?.forEach(learn));
   noteFound(found.threads.map((one) => ({ ...one, member: found.members.find((each) => each.id === one.id) })));
-  meetMembers(channels[parentId]?.guild_id, found.threads.flatMap((one) => one.owner_id ?? []));
+  meetMembers(channels[parentId]?.guild_id, found.threads.flatMap((one) => [one.owner_id ?? [], one.last_reply?.author_id ?? []].flat()));
   return found;
 }

@@ -9,7 +9,7 @@ export function AudienceBanner(props: { icon: IconName; notice: JSX.Element; chi
   const [isOpen, setOpen] = createSignal(false);
   return (
     // The composer would keep the focus, and so prevent a list from opening.
-    <div role="note" onMouseDown={(event) => event.stopPropagation()}>
+    <div role="note" class={styles.notice} onMouseDown={(event) => event.stopPropagation()}>
       <div class={`soft small ${styles.row}`}>
         <Icon name={props.icon} size={16} />
         <span class="grow">{props.notice}</span>

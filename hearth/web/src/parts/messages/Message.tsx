@@ -5,6 +5,7 @@ import { clockTime, full, stamp } from "../../core/time/time.ts";
 import { type Channel, isWebhook, type Message as MessageObject, MessageFlag } from "../../core/api/types.ts";
 import { markup } from "../../i18n/markup.ts";
 import { messages as words } from "../../i18n/messages.ts";
+import { isPost } from "../../store/guilds/channels.ts";
 import { authorName, colourIn } from "../../store/guilds/guilds.ts";
 import { messages } from "../../store/messages/messages.ts";
 import { isSelecting } from "../../store/messages/selection.ts";
@@ -115,6 +116,12 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
   );
   const sign = !written && <Icon class={styles.sign} name={systemSign(untrack(message))} size={18} />;
   const botMark = bot && <span class={styles.bot}>{untrack(message).flags & MessageFlag.FOLLOWED ? words.followed : isWebhook(untrack(author)) ? words.app : words.bot}</span>;
+  const isByAsker = untrack(() => isPost(props.channel) && userId === props.channel.owner_id && id !== props.channel.id);
+  const askerMark = isByAsker && (
+    <abbr class={`${styles.bot} ${styles.asker}`} title={words.askerTitle}>
+      {words.asker}
+    </abbr>
+  );
   const silentMark = Boolean(untrack(message).flags & MessageFlag.SILENT) && (
     <span class={styles.silent} role="img" aria-label={markup.silent} title={markup.silent}>
       <Icon name="bellOff" size={14} />
@@ -191,6 +198,7 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
         {named() && memberRoleIcon(guildId, author().id)}
         {named() && timeoutMark(guildId, author().id)}
         {botMark}
+        {askerMark}
         {originOf(message()) && <span class={styles.bot}>{originOf(message())}</span>}
         <time class={styles.time} datetime={message().timestamp} title={over() ? full(at) : undefined}>
           {stamp(at, today())}

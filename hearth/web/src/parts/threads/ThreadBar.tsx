@@ -5,9 +5,10 @@ import { isArchived } from "../../core/threads/threads.ts";
 import type { Channel } from "../../core/api/types.ts";
 import { threads as text } from "../../i18n/threads.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
+import { slim } from "../../ui/media.ts";
 import { below, Menu, type Spot } from "../../ui/Menu.tsx";
-import { AppliedTags } from "./forum/Tags.tsx";
-import { isLocked, isSecret, mayReopen, wordsFor } from "./rights.ts";
+import { AppliedTags, Solved } from "./forum/Tags.tsx";
+import { isLocked, isPost, isSecret, mayReopen, wordsFor } from "./rights.ts";
 import { change, join, threadMenu } from "./threadMenu.ts";
 import styles from "./threads.module.css";
 
@@ -19,14 +20,17 @@ export default function ThreadBar(props: { thread: Channel }): JSX.Element {
     const { thread } = props;
     if (isLocked(thread)) return words().locked;
     if (isArchived(thread)) return words().archived;
-    if (!thread.member) return words().notJoined;
+    if (!thread.member && !isPost(thread)) return text.thread.notJoined;
     if (isSecret(thread)) return text.privateHint;
+    // A phone has room for either a post's tags or its author.
+    if (slim() && thread.applied_tags?.length) return undefined;
     const name = ownerName();
     return name && text.startedBy({ name });
   };
   return (
     <div class={styles.bar}>
       <div class={styles.facts}>
+        <Solved post={props.thread} />
         <AppliedTags post={props.thread} />
         <p class="soft small" role="status">
           {note()}
@@ -37,6 +41,9 @@ export default function ThreadBar(props: { thread: Channel }): JSX.Element {
           <Show when={mayReopen(props.thread)}>
             <Button onClick={() => change(props.thread, { archived: false })}>{words().reopen}</Button>
           </Show>
+        </Match>
+        <Match when={!props.thread.member && isPost(props.thread) && slim()}>
+          <IconButton icon="bell" label={words().join} onClick={() => join(props.thread)} />
         </Match>
         <Match when={!props.thread.member}>
           <Button onClick={() => join(props.thread)}>{words().join}</Button>

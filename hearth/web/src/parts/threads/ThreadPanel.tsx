@@ -17,7 +17,7 @@ import { focusComposer } from "../messages/composer/active.ts";
 import { Composer } from "../messages/composer/Composer.tsx";
 import { Timeline } from "../messages/timeline/Timeline.tsx";
 import { closeThread } from "./navigation.ts";
-import { pathOf } from "./rights.ts";
+import { isPost, pathOf } from "./rights.ts";
 import ThreadBar from "./ThreadBar.tsx";
 import styles from "./ThreadPanel.module.css";
 
@@ -70,7 +70,7 @@ function Conversation(props: { thread: Channel }): JSX.Element {
       onKeyDown={onKeyDown}
     >
       <header class={styles.header}>
-        <Icon name="thread" class="soft" />
+        <Icon name={isPost(props.thread) ? "forum" : "thread"} class="soft" />
         <h2 class="cut grow">{name()}</h2>
         <IconButton icon="fullScreen" label={text.fullView} onClick={openFullView} />
         <IconButton icon="close" label={common.close} onClick={closeThread} />

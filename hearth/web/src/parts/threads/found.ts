@@ -3,6 +3,7 @@ import { type Accessor, batch, createEffect, createMemo, createSignal, on, onCle
 import { findThreads, type FoundThreads, type ThreadQuery } from "../../actions/threads/threads.ts";
 import { reasonOf } from "../../core/api/refusal.ts";
 import { compare } from "../../core/api/snowflake.ts";
+import { hasStatus } from "../../core/threads/answers.ts";
 import { isArchived, isThread } from "../../core/threads/threads.ts";
 import type { Channel, Id } from "../../core/api/types.ts";
 import { channels, may } from "../../store/guilds/channels.ts";
@@ -21,15 +22,18 @@ export interface Found {
   more: () => void;
 }
 
-/** Return whether a thread has the state and the tags of a query. Only the server compares names. */
-export function fits(thread: Channel, { archived, tag = [], tag_setting }: ThreadQuery): boolean {
+const wordsOf = (query: ThreadQuery) => query.name || query.text || query.similar_to;
+
+/** Return whether a thread has the state and the tags of a query. Only the server compares words. */
+export function fits(thread: Channel, { archived, status, tag = [], tag_setting }: ThreadQuery): boolean {
   if (archived !== undefined && isArchived(thread) !== archived) return false;
+  if (status && !hasStatus(thread, status)) return false;
   const has = (id: Id) => thread.applied_tags?.includes(id);
   return !tag.length || (tag_setting === "match_all" ? tag.every(has) : tag.some(has));
 }
 
 /** Threads keep their place while the list is on screen, so that none moves away under the pointer. */
-export function foundThreads(parentId: Id, query: Accessor<ThreadQuery>, onPage?: (page: FoundThreads) => void): Found {
+export function foundThreads(parentId: Id, query: Accessor<ThreadQuery>, onPage?: (page: FoundThreads, isFirst: boolean) => void): Found {
   const below = () => Object.values(channels).filter((one) => one.parent_id === parentId && isThread(one));
   const [ids, setIds] = createSignal<Id[]>([]);
   /** The threads that fitted when the list was loaded. Others that fit now are new to it. */
@@ -50,8 +54,8 @@ export function foundThreads(parentId: Id, query: Accessor<ThreadQuery>, onPage?
       const page = await findThreads(parentId, asked, offset);
       if (mine !== run) return;
       batch(() => {
-        onPage?.(page);
-        if (!offset) setKnown(asked.name ? null : new Set(fitting.flatMap((one) => (fits(one, asked) ? one.id : []))));
+        onPage?.(page, !offset);
+        if (!offset) setKnown(wordsOf(asked) ? null : new Set(fitting.flatMap((one) => (fits(one, asked) ? one.id : []))));
         setIds([...new Set([...(offset ? ids() : []), ...page.threads.map((one) => one.id)])]);
         setPhase(page.has_more ? "more" : "all");
       });
@@ -60,20 +64,20 @@ export function foundThreads(parentId: Id, query: Accessor<ThreadQuery>, onPage?
       if (mine !== run) return;
       setFailure(reasonOf(error));
       // Offline, the threads that the page already knows stand in for the first page.
-      if (!offset && !asked.name && session.connection !== "ready") setKnown(new Set<Id>());
+      if (!offset && !wordsOf(asked) && session.connection !== "ready") setKnown(new Set<Id>());
     }
   };
   // A new session has sent no events about the time before it, and none lists the threads that a permission reveals.
   const access = () => [may(channels[parentId], "MANAGE_THREADS"), may(channels[parentId], "READ_MESSAGE_HISTORY")];
   const asked = createMemo(() => JSON.stringify([query(), session.sessionId, access()]));
-  let name = query().name;
+  let words = wordsOf(query());
   createEffect(
     on(asked, () => {
       [run, offset] = [run + 1, 0];
       setPhase("loading");
       setKnown(null);
-      const timer = setTimeout(load, name === query().name ? 0 : ASK_MS);
-      name = query().name;
+      const timer = setTimeout(load, words === wordsOf(query()) ? 0 : ASK_MS);
+      words = wordsOf(query());
       onCleanup(() => clearTimeout(timer));
     }),
   );

@@ -1,27 +1,28 @@
-// The first messages of the posts in the forum on screen. They stand among all messages, where events change them.
+// The messages that a forum's cards show. They stand among all messages, where events change them.
 import type { Id, Message } from "../../core/api/types.ts";
 import { channels } from "../guilds/channels.ts";
 import { addStore } from "../index.ts";
 import { forget, put, stretches } from "../messages/messages.ts";
 import { place } from "../shell/place.ts";
 
-const kept = new Set<Id>();
+/** The post of each kept message. */
+const kept = new Map<Id, Id>();
 
-export function keepFirstMessages(list: Message[]): void {
-  for (const { id } of list) kept.add(id);
+export function keepCardMessages(list: Message[]): void {
+  for (const { id, channel_id } of list) kept.set(id, channel_id);
   put(list);
 }
 
-/** Forget the first messages, except those that the loaded history of their post has too. */
-export function forgetFirstMessages(): void {
-  forget([...kept].filter((id) => stretches[id]?.ids[0] !== id));
+/** Forget the messages, except those that the loaded history of their post has too. */
+export function forgetCardMessages(): void {
+  forget([...kept].flatMap(([id, postId]) => (stretches[postId]?.ids.includes(id) ? [] : id)));
   kept.clear();
 }
 
 addStore({
   reducers: {
     MESSAGE_CREATE(d: Message) {
-      if (d.id === d.channel_id && channels[d.id]?.parent_id === place().channel) keepFirstMessages([d]);
+      if (d.id === d.channel_id && channels[d.id]?.parent_id === place().channel) keepCardMessages([d]);
     },
   },
 });

@@ -159,7 +159,7 @@ export default function Shell(): JSX.Element {
       data-members={membersOpen() && !sideThread() && !chatting() && withMembers() && panel() === "none" ? "open" : undefined}
       data-tabs={hasTabs() || undefined}
       data-call={own.phase !== "none" || undefined}
-      data-split={sideThread() && ""}
+      data-split={sideThread() && (isForum(channel()) ? "post" : "thread")}
       data-panel={panel() === "none" ? undefined : panel()}
     >
       <Show when={draggedPane() || top() === "members" || (top() === "panel" && !narrow())}>

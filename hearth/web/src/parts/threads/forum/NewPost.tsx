@@ -1,4 +1,4 @@
-// The form for a new post. Its title is the search of the forum, so similar posts appear below it.
+// The form for a new post. It starts with the forum's search as its title.
 import { createSignal, type JSX, onMount, Show } from "solid-js";
 import { createPost } from "../../../actions/threads/threads.ts";
 import { parseMessage } from "../../../core/messages/editor/shorthand.ts";
@@ -22,6 +22,7 @@ import { attachFiles, attachPaste } from "../../messages/editor/attachments.ts";
 import { EditorField } from "../../messages/editor/EditorField.tsx";
 import { openThread } from "../navigation.ts";
 import styles from "./Forum.module.css";
+import { SimilarPosts } from "./SimilarPosts.tsx";
 import { existing, PostTags, requiresTag } from "./Tags.tsx";
 import { maxMessageLength } from "../../../store/shell/serverConfig.ts";
 import { PublicNotice } from "../../community/archive/PublicNotice.tsx";
@@ -78,6 +79,7 @@ export function NewPost(props: { forum: Channel; title: Draft; onClose: () => vo
     >
       <PublicNotice channel={forum} />
       <TextField label={threads.post.name} dir="auto" maxlength="100" autocomplete="off" value={title()} onInput={(event) => title.set(event.currentTarget.value)} />
+      <Show when={title().trim()}>{(words) => <SimilarPosts forum={forum} title={words()} />}</Show>
       <EditorField
         label={text.text}
         channel={forum}

@@ -1,19 +1,24 @@
-// A post in the list or gallery of its forum: title, tags, the start of its first message, and a picture.
+// A post in the list or gallery of its forum: who asked what, its state, who replied last, and a picture.
 import { type JSX, Show } from "solid-js";
 import { react } from "../../../actions/messages/messages.ts";
 import { previewUrl } from "../../../core/messages/media/preview.ts";
 import { coverOf } from "../../../core/messages/media/pictured.ts";
+import { fromFirstHit, type Piece } from "../../../core/threads/excerpt.ts";
 import { isArchived } from "../../../core/threads/threads.ts";
-import type { Channel, Emoji, Message } from "../../../core/api/types.ts";
+import type { Channel, Emoji, Id, Message } from "../../../core/api/types.ts";
 import { forums as text } from "../../../i18n/forums.ts";
 import { channelName, may } from "../../../store/guilds/channels.ts";
 import { authorName } from "../../../store/guilds/guilds.ts";
 import { messages } from "../../../store/messages/messages.ts";
+import { place } from "../../../store/shell/place.ts";
 import { isBlocked } from "../../../store/users/relationships.ts";
+import { users } from "../../../store/users/users.ts";
 import { Icon } from "../../../ui/Icon.tsx";
 import { attempt } from "../../../ui/toast.tsx";
-import { AppMark } from "../../users/Face.tsx";
-import { MessagePreview } from "../../messages/markup/Markdown.tsx";
+import { AppMark, AuthorFace } from "../../users/Face.tsx";
+import { type Marker, MessagePreview } from "../../messages/markup/Markdown.tsx";
+import markdown from "../../messages/markup/Markdown.module.css";
+import { plainText, previewSource } from "../../messages/markup/plainText.ts";
 import message from "../../messages/Message.module.css";
 import { EmojiImage } from "../../messages/reactions/Reactions.tsx";
 import { lastActive } from "../lastActive.ts";
@@ -23,41 +28,56 @@ import { followThread } from "../navigation.ts";
 import { pathOf } from "../rights.ts";
 import card from "../threads.module.css";
 import styles from "./Forum.module.css";
-import { AppliedTags, emojiOf } from "./Tags.tsx";
+import { AppliedTags, emojiOf, Solved } from "./Tags.tsx";
 
 const GALLERY_SIZE = { width: 360, height: 180 };
-const LIST_SIZE = { width: 84, height: 84 };
+const LIST_SIZE = { width: 72, height: 72 };
 
-export function Post(props: { post: Channel; forum: Channel; gallery: boolean }): JSX.Element {
+interface Props {
+  post: Channel;
+  forum: Channel;
+  gallery: boolean;
+  /** Finds the words of the search, if there is one. */
+  marker?: Marker;
+  /** The message in which the search found them. */
+  matchId?: Id;
+}
+
+export function Post(props: Props): JSX.Element {
   const menu = menuAt(() => props.post, card.more);
   const guildId = props.forum.guild_id;
   const first = () => messages[props.post.id];
+  const asker = () => first()?.author ?? users[props.post.owner_id ?? ""];
+  const previewed = () => messages[props.matchId ?? ""] ?? first();
   const blocked = () => isBlocked(first()?.author.id ?? "");
   const picture = () => {
     const message = first();
     return message && !blocked() ? coverOf(message) : undefined;
   };
   return (
-    <li class={`${card.card} ${styles.post}`}>
+    <li class={styles.post}>
+      <div class={styles.asker}>
+        <Show when={asker()}>{(user) => <AuthorFace author={user()} guildId={guildId} size={32} />}</Show>
+      </div>
       <div class={styles.words}>
         <h3>
-          <a class={card.title} href={pathOf(props.post)} onClick={(event) => followThread(event, props.post)} {...menu.handlers}>
-            {channelName(props.post)}
+          <a
+            class={card.title}
+            href={pathOf(props.post)}
+            aria-current={place().thread === props.post.id || undefined}
+            onClick={(event) => followThread(event, props.post)}
+            {...menu.handlers}
+          >
+            <Highlighted pieces={props.marker?.(channelName(props.post)) ?? [[channelName(props.post), false]]} />
           </a>
         </h3>
-        <Show when={first()}>
-          {(one) => (
-            <p class={styles.preview}>
-              <bdi>{authorName(guildId, one().author)}</bdi> <AppMark message={one()} /> <MessagePreview message={one()} guildId={guildId} />
-            </p>
-          )}
-        </Show>
-        <div class={card.meta}>
-          <Show when={first()}>{(one) => <Reaction message={one()} post={props.post} forum={props.forum} />}</Show>
+        <Show when={previewed()}>{(one) => <Preview message={one()} guildId={guildId} marker={props.marker} />}</Show>
+        <div class={`${card.meta} ${styles.meta}`}>
+          <Solved post={props.post} />
           <AppliedTags post={props.post} />
           <Marks thread={props.post} />
-          <span>{text.replies({ count: props.post.message_count ?? 0 })}</span>
-          <span>{lastActive(props.post)}</span>
+          <Show when={first()}>{(one) => <Reaction message={one()} post={props.post} forum={props.forum} />}</Show>
+          <Activity post={props.post} />
         </div>
       </div>
       <Show when={picture() || props.gallery}>
@@ -69,6 +89,50 @@ export function Post(props: { post: Channel; forum: Channel; gallery: boolean })
       </Show>
       <menu.Button />
     </li>
+  );
+}
+
+function Highlighted(props: { pieces: Piece[] }): JSX.Element {
+  return <>{props.pieces.map(([piece, isHit]) => (isHit ? <mark class={markdown.hit}>{piece}</mark> : piece))}</>;
+}
+
+/** A message's start, or the part of it that has the words of a search. */
+function Preview(props: { message: Message; guildId?: Id; marker?: Marker }): JSX.Element {
+  const hits = () => {
+    if (!props.marker || isBlocked(props.message.author.id)) return undefined;
+    return fromFirstHit(props.marker(plainText(previewSource(props.message), props.guildId)));
+  };
+  return (
+    <p class={styles.preview}>
+      <bdi>{authorName(props.guildId, props.message.author)}</bdi> <AppMark message={props.message} />{" "}
+      <Show when={hits()} fallback={<MessagePreview message={props.message} guildId={props.guildId} />}>
+        {(pieces) => (
+          <span dir="auto">
+            <Highlighted pieces={pieces()} />
+          </span>
+        )}
+      </Show>
+    </p>
+  );
+}
+
+/** Who replied last, how many replies there are, and when the last one came. */
+function Activity(props: { post: Channel }): JSX.Element {
+  const guildId = props.post.guild_id;
+  const replier = () => users[props.post.last_reply?.author_id ?? ""];
+  return (
+    <span class={styles.activity}>
+      <Show when={replier()}>
+        {(user) => (
+          <span class={styles.replier} role="img" aria-label={text.lastReply({ name: authorName(guildId, user()) })}>
+            <AuthorFace author={user()} guildId={guildId} size={20} />
+            <bdi class="cut">{authorName(guildId, user())}</bdi>
+          </span>
+        )}
+      </Show>
+      <span>{text.replies({ count: props.post.message_count ?? 0 })}</span>
+      <span>{lastActive(props.post)}</span>
+    </span>
   );
 }
 

@@ -1,10 +1,11 @@
-// The tags of a forum: on a post, and as buttons to choose from.
+// The tags of a forum: on a post, beside its Solved mark, and as buttons to choose from.
 import { For, type JSX, Show } from "solid-js";
 import { ChannelFlag, type EmojiChoice, type Tag } from "../../../core/threads/threads.ts";
 import type { Channel, Emoji, Id } from "../../../core/api/types.ts";
 import { forums as text } from "../../../i18n/forums.ts";
 import { may } from "../../../store/guilds/channels.ts";
 import { guilds } from "../../../store/guilds/guilds.ts";
+import { Icon } from "../../../ui/Icon.tsx";
 import { EmojiImage } from "../../messages/reactions/Reactions.tsx";
 import { parentOf } from "../rights.ts";
 import styles from "./Tags.module.css";
@@ -44,6 +45,19 @@ export function AppliedTags(props: { post: Channel }): JSX.Element {
         </span>
       )}
     </For>
+  );
+}
+
+const isSolved = (post: Channel): boolean => Boolean(post.solved && parentOf(post)?.questions);
+
+export function Solved(props: { post: Channel }): JSX.Element {
+  return (
+    <Show when={isSolved(props.post)}>
+      <span class={`${styles.tag} ${styles.solved}`}>
+        <Icon name="check" size={14} />
+        {text.status.solved}
+      </span>
+    </Show>
   );
 }
 
