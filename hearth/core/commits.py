@@ -67,6 +67,7 @@ from hearth.core.messages.expressions.stickers import Sticker
 from hearth.core.messages.files.assets import Asset
 from hearth.core.messages.files.attachments import PendingUpload, StoredFile, UploadPart
 from hearth.core.messages.mentions import Mention
+from hearth.core.messages.moves import MessageLocation
 from hearth.core.messages.polls.models import OpenPoll
 from hearth.core.messages.saved.models import SavedMessage
 from hearth.core.messages.scheduled.models import ScheduledLogin, ScheduledMessage
@@ -191,6 +192,7 @@ Entity = (
     | RetentionRule
     | Erasure
     | ErasedMessage
+    | MessageLocation
     | Webhook
     | WebhookUse
     | Feed

@@ -697,6 +697,21 @@ ROLE_UNAVAILABLE = ErrorSpec(
 TOO_MANY_ROLE_MENUS = ErrorSpec(
     990652, 400, "Maximum number of role menus reached", "Remove a role menu first."
 )
+MESSAGE_NOT_MOVABLE = ErrorSpec(
+    990751,
+    400,
+    "These messages can't be moved there",
+    "Read `reason`. Leave out the message `message_id`, or choose another channel.",
+)
+MOVE_NOT_CONFIRMED = ErrorSpec(
+    990752,
+    409,
+    "This move needs a confirmation",
+    "Show the `warnings`, and repeat the request with them as `accepted_warnings`.",
+)
+MESSAGES_CHANGING = ErrorSpec(
+    990753, 503, "The messages keep changing", "Wait: the server finishes the move by itself."
+)
 NOBODY_BANNED = ErrorSpec(
     500000,
     400,

@@ -864,6 +864,8 @@ class Runtime:
             self.log.put(entry)
         except StorageError as error:
             raise error.to_api_error() from error
+        if unchanged_keys := self.messages.unchanged_keys:
+            unchanged_keys.discard((entry.channel_id, entry.id))
         if not entry.low_priority:
             self.pending_appends += 1
         if self.has_peers:

@@ -56,6 +56,7 @@ from hearth.core.messages.files.media_headers import media_fields
 from hearth.core.messages.forwards import Forward
 from hearth.core.messages.log import LogEntry
 from hearth.core.messages.models import Message, MessageType, WebhookOrigin
+from hearth.core.messages.moves import import_location
 from hearth.core.messages.polls.models import OpenPoll
 from hearth.core.text.markdown_writer import escape
 
@@ -170,6 +171,8 @@ async def _convert_supported(
             result.messages.append(record)
             if record.attachments or record.poll or record.reference or record.embeds:
                 result.rows += build_rows(record)
+            if message.former_channel_ids is not None:
+                result.rows.append(import_location(record, message.former_channel_ids))
     result.rows += copier.assets.values()
     if result.messages and result.messages[0].type == MessageType.THREAD_STARTER_MESSAGE:
         # This message opens the thread, and is not counted.

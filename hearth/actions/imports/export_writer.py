@@ -205,11 +205,15 @@ class _ExportWriter:
         exporter = MessageExporter(
             users=self._users, images=self._images, emojis=emojis, file=self._add_attachment
         )
+        locations = await self._runtime.metadata.get_message_locations([m.id for m in messages])
         for page in pages:
             records: list[ForeignMessage] = []
             for message in page.messages:
                 key = message.channel_id, message.id
                 records.append(exporter.serialize(message, marks.get(key, ()), pinned.get(key)))
+                if location := locations.get(message.id):
+                    former_ids = location.moved_to(message.channel_id).former_channel_ids
+                    records[-1].former_channel_ids = former_ids
             name = export_format.messages_file(page.channel_id)
             await self._archive.write(name, to_export_lines(records))
         self._progress.messages += len(messages)

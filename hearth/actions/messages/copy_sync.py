@@ -16,6 +16,7 @@ from hearth.actions.messages.consumers.journal import iter_messages, message_key
 from hearth.actions.messages.copies import copy_files, with_content_of
 from hearth.actions.messages.files.attachments import delete_files
 from hearth.actions.messages.lost import delete_if_lost
+from hearth.actions.messages.moves.lookup import find_moved_message
 from hearth.actions.messages.render import (
     decode_messages,
     fetch_referenced,
@@ -154,9 +155,11 @@ async def sync_local_copies(runtime: Runtime, rows: Iterable[MessageCopy]) -> No
 
 
 async def _is_imported(runtime: Runtime, row: MessageCopy) -> bool:
-    pages = await runtime.metadata.list_imported_pages(row.channel_id, row.id, row.id)
-    if any((row.id,) in struct.iter_unpack(">q", page.ids) for page in pages):
-        return True
+    location = (await runtime.metadata.get_message_locations([row.id])).get(row.id)
+    for channel_id in (row.channel_id, *(location.former_channel_ids if location else ())):
+        pages = await runtime.metadata.list_imported_pages(channel_id, row.id, row.id)
+        if any((row.id,) in struct.iter_unpack(">q", page.ids) for page in pages):
+            return True
     # The ledger has a bridged message under its ID on Discord.
     copy = await try_fetch_message(runtime, row.channel_id, row.id)
     return copy is not None and copy.bridge == INBOUND
@@ -188,7 +191,22 @@ async def sync_copy(scope: CopyScope, body: MessageCopy) -> None:
         await runtime.write([], [body])
         return
     async with runtime.messages.undo_locks.setdefault(aggregate.id, asyncio.Lock()):
-        await _sync_copy(runtime, aggregate, await _link_to_original(runtime, body))
+        row = await _link_to_original(runtime, body)
+        await _sync_copy(runtime, aggregate, await _follow_source(runtime, row))
+
+
+async def _follow_source(runtime: Runtime, row: MessageCopy) -> MessageCopy:
+    """Point a copy at the channel that its source has moved to."""
+    location = (await runtime.metadata.get_message_locations([row.source_id])).get(row.source_id)
+    # A thread's notice has a source with the same ID, but in a channel that the message never had.
+    if location is None or row.source_channel_id not in (None, *location.channel_ids):
+        return row
+    source = await find_moved_message(runtime, row.source_id)
+    if source is None or source.channel_id == row.source_channel_id:
+        return row
+    followed = replace(row, source_channel_id=source.channel_id)
+    await runtime.write([followed])
+    return followed
 
 
 async def _link_to_original(runtime: Runtime, row: MessageCopy) -> MessageCopy:

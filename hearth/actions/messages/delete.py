@@ -10,6 +10,7 @@ from hearth.actions.messages.edit import post_change
 from hearth.actions.messages.files.attachments import (
     delete_files,
 )
+from hearth.actions.messages.moves.lookup import follow_move
 from hearth.actions.messages.notices import build_notices, tally_messages
 from hearth.actions.messages.render import (
     preload_messages,
@@ -61,6 +62,10 @@ async def delete_message(scope: MessageScope, message_id: int) -> None:
     if deleted and await erase_undo_copies(scope, message_id) and scope.member is None:
         await remember_erasures(scope, [message_id])
         return  # Report success to the operator. Authors get "Unknown Message" below.
+    # A report or a delayed request names the old channel, and 404 would pass for a deletion.
+    if deleted and scope.snapshot.guild and (moved := await follow_move(scope, message_id)):
+        scope = moved[0]
+        await preload_messages(scope, [(scope.channel.id, message_id)])
     message = require_message(scope, message_id)
     if message.type in UNDELETABLE_TYPES:
         raise ApiError(SYSTEM_MESSAGE)
@@ -92,6 +97,10 @@ async def remember_erasures(scope: ChannelScope, message_ids: list[int]) -> None
     """Keep a restore from reviving messages. The deletion stands even if this fails."""
     records = [ErasedMessage(channel_id=scope.channel.id, id=id) for id in message_ids]
     with suppress(StorageError), best_effort("erasure record"):
+        # An older backup has a moved message in one of its former channels.
+        locations = await scope.runtime.metadata.get_message_locations(message_ids)
+        for id, location in locations.items():
+            records += [ErasedMessage(channel_id=old, id=id) for old in location.former_channel_ids]
         await scope.runtime.write(records)
 
 

@@ -207,7 +207,7 @@ def _apply_edit(
         values["flags"] = values.get("flags", before.flags) & ~MessageFlag.LOADING
     elif changes_content:
         values["edited_at_ms"] = scope.runtime.wall_ms()
-    if changes_content and not writes_in_public(scope, body):
+    if changes_content and before.public and not writes_in_public(scope, body):
         values["public"] = None
     if changes_content and before.bridge in SENT_MARKS:
         values["bridge"] = bridge_mark(scope)

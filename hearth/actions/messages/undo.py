@@ -153,12 +153,7 @@ async def _undo_rows(
             actions_by_message[message.id].id,
             marks_by_id.get(message.id, MessageMarks()),
         )
-        marks = [
-            RetainedMark(
-                tally.name, tally.label, await _load_mark_users(runtime, message, tally.name)
-            )
-            for tally in message_marks.tallies
-        ]
+        marks = await load_retained_marks(runtime, message, message_marks)
         rows.append(_undo_copy(message, action_id, message_marks.pinned_at_ms, *marks))
         # The journal's consumer may not have seen a forward before its deletion.
         rows += filter(None, [as_copy(message)])
@@ -174,6 +169,16 @@ async def _undo_rows(
             for file in message.attachments
         ]
     return rows
+
+
+async def load_retained_marks(
+    runtime: Runtime, message: Message, marks: MessageMarks
+) -> list[RetainedMark]:
+    """Return a message's reactions and votes with all their users."""
+    return [
+        RetainedMark(tally.name, tally.label, await _load_mark_users(runtime, message, tally.name))
+        for tally in marks.tallies
+    ]
 
 
 async def _load_mark_users(runtime: Runtime, message: Message, name: bytes) -> tuple[int, ...]:
@@ -255,10 +260,13 @@ async def _restore_batch(scope: GuildScope, page: Sequence[RetainedMessage]) -> 
                 files += attachment_rows(message.id, channel_id, author_id, message.attachments)
                 entry = LogEntry(EntryKind.RESTORE, channel_id, message.id, retained.record)
                 posted.append(runtime.append(scope.aggregate, entry))
-            posted += [
-                runtime.append(scope.aggregate, item)
-                for item in _mark_entries(retained, runtime.wall_ms())
-            ]
+            entries = mark_entries(
+                (retained.channel_id, retained.id),
+                retained.marks,
+                pinned_at_ms=retained.pinned_at_ms,
+                now_ms=runtime.wall_ms(),
+            )
+            posted += [runtime.append(scope.aggregate, item) for item in entries]
     finally:
         outcomes = await asyncio.gather(*posted, return_exceptions=True)
     for outcome in outcomes:
@@ -269,16 +277,17 @@ async def _restore_batch(scope: GuildScope, page: Sequence[RetainedMessage]) -> 
     await runtime.write([*files, *notices], page, events=events)
 
 
-def _mark_entries(kept: RetainedMessage, now_ms: int) -> list[LogEntry]:
+def mark_entries(
+    key: tuple[int, int], marks: Sequence[RetainedMark], *, pinned_at_ms: int | None, now_ms: int
+) -> list[LogEntry]:
     """Return the entries that put the marks and the pin of a message back."""
-    key = kept.channel_id, kept.id
     entries = [
         LogEntry(
             EntryKind.MARK, *key, name=mark.name, label=mark.label, user_id=user_id, at_ms=now_ms
         )
-        for mark in kept.marks
+        for mark in marks
         for user_id in mark.user_ids
     ]
-    if kept.pinned_at_ms is not None:
-        entries.append(LogEntry(EntryKind.PIN, *key, at_ms=kept.pinned_at_ms))
+    if pinned_at_ms is not None:
+        entries.append(LogEntry(EntryKind.PIN, *key, at_ms=pinned_at_ms))
     return entries

@@ -19,6 +19,7 @@ from hearth.core.errors import (
     SLOWMODE,
     rate_limited,
 )
+from hearth.core.events.base import Event
 from hearth.core.guilds.channels import Channel
 from hearth.core.operations import operation
 from hearth.core.outbox import OutboxEntry
@@ -85,12 +86,7 @@ async def start_thread(
     joining = eligible_thread_members(scope.snapshot, thread, [scope.caller.user_id, *user_ids])[
         :MAX_MEMBERS_PER_THREAD
     ]
-    save, events = free_active_thread_slot(scope)
-    save += [thread, ThreadCount(thread_id=thread.id, starter_id=starter_id)]
-    save += new_thread_members(scope, thread.id, joining)
-    events.append(ThreadCreate(thread.id))
-    if joining:
-        events.append(ThreadMembersUpdate(thread.id, added=tuple(joining), founding=True))
+    save, events = plan_thread(scope, thread, starter_id=starter_id, user_ids=joining)
     await scope.commit(
         save=save, audit=[thread_audit(None, thread)], events=events, store_only=store_only
     )
@@ -102,6 +98,19 @@ async def start_thread(
         scope.rollback.append(
             partial(scope.runtime.counters.slow_mode.refund, _slow_mode_key(scope))
         )
+
+
+def plan_thread(
+    scope: ChannelScope, thread: Channel, *, starter_id: int, user_ids: Sequence[int]
+) -> tuple[list[Entity], list[Event]]:
+    """Return the rows and events of a new thread with its first members."""
+    save, events = free_active_thread_slot(scope)
+    save += [thread, ThreadCount(thread_id=thread.id, starter_id=starter_id)]
+    save += new_thread_members(scope, thread.id, user_ids)
+    events.append(ThreadCreate(thread.id))
+    if user_ids:
+        events.append(ThreadMembersUpdate(thread.id, added=tuple(user_ids), founding=True))
+    return save, events
 
 
 def discard_if_interrupted(

@@ -309,6 +309,8 @@ class ForeignMessage(Struct, kw_only=True, omit_defaults=True, gc=False):
     """The custom emojis in its texts and reactions, which may belong to other guilds."""
     permalinks: Sequence[tuple[str, int, int]] = ()
     """URLs in `content` that link to this guild's messages, with channel and message IDs."""
+    former_channel_ids: Sequence[int] | None = None
+    """The channels that it was moved from. Empty if only a reply to it was moved."""
     parts_left_out: int = 0
     """The number of visible parts that this model has no field for."""
     synthetic: bool = False

@@ -323,7 +323,7 @@ class ImportedMessageBuilder(Struct, kw_only=True):
             return replace(
                 message, reference=_convert_reference(replace(reference, type=0, message_id=None))
             )
-        if kind in (_M.REPLY, _M.CHANNEL_PINNED_MESSAGE, _M.POLL_RESULT):
+        if kind in (_M.REPLY, _M.CHANNEL_PINNED_MESSAGE, _M.POLL_RESULT, _M.MESSAGES_MOVED):
             if (id := valid_id(reference.message_id)) and reference.channel_id in (
                 None,
                 channel.id,

@@ -87,6 +87,8 @@ class MessageType(IntEnum):
     GUILD_INCIDENT_REPORT_RAID = 38
     GUILD_INCIDENT_REPORT_FALSE_ALARM = 39
     POLL_RESULT = 46
+    MESSAGES_MOVED = 1000
+    """Hearth's own. It is only stored: the API shows an ordinary message with `moved`."""
 
 
 USER_MESSAGE_TYPES = frozenset(
@@ -108,6 +110,7 @@ _BARE_REFERENCE_TYPES = frozenset(
         MessageType.CHANNEL_FOLLOW_ADD,
         MessageType.THREAD_CREATED,
         MessageType.POLL_RESULT,
+        MessageType.MESSAGES_MOVED,
     }
 )
 """Types whose reference comes without the message that it names."""
@@ -205,7 +208,10 @@ class Message(Struct, frozen=True, gc=False, cache_hash=True, array_like=True, k
     forward: Forward | None = None
     moves: tuple[AuthorReassignment, ...] | None = None
     public: bool | None = None
-    """True if it was written, and each time edited, while its channel was on the web."""
+    """True if it was written, and each time edited, while its channel was on the web.
+
+    False if it was moved from a smaller audience, which no consent to the archive covers.
+    """
     bridge: str | None = None
     """Its direction across the bridge to Discord, or the reason why it didn't cross."""
     keeps_unread: bool | None = None
@@ -261,6 +267,13 @@ class MentionedUserObject(UserObject, gc=False, kw_only=True):
     member: PartialMemberObject | UnsetType = UNSET
 
 
+class MoveNoticeObject(Struct, gc=False, kw_only=True):
+    """The number of messages that were moved away, and the oldest of them."""
+
+    count: int
+    message_id: str
+
+
 class MessageObject(Struct, gc=False, kw_only=True):
     """A message. `guild_id` and `member` appear only in events, and `channel_type` in DM events.
 
@@ -306,6 +319,8 @@ class MessageObject(Struct, gc=False, kw_only=True):
     """True if sending it left the channel unread. Only the response to its author has this."""
     reaction_roles: list[ReactionRoleObject] | UnsetType = UNSET
     """Present if the message has a role menu, and empty if that has buttons."""
+    moved: MoveNoticeObject | UnsetType = UNSET
+    """Present in the notice that a move leaves behind."""
 
 
 NO_EMBEDS = Raw(b"[]")
@@ -421,7 +436,17 @@ def message_object(
         rendered.message_reference = _reference_object(reference)
         if message.shows_referenced:
             rendered.referenced_message = referenced
+        elif message.type == MessageType.MESSAGES_MOVED:
+            _show_move_notice(rendered, message.content, reference.message_id)
     return rendered
+
+
+def _show_move_notice(rendered: MessageObject, stored_count: str, first_id: int) -> None:
+    """Turn a move's notice into an ordinary message, because libraries lack its type."""
+    count = int(stored_count[:4]) if stored_count.isdecimal() else 0  # It may be imported.
+    rendered.type, rendered.message_reference = MessageType.DEFAULT.value, UNSET
+    rendered.content = "Moved 1 message." if count == 1 else f"Moved {count} messages."
+    rendered.moved = MoveNoticeObject(count=count, message_id=str(first_id))
 
 
 def _move_to_snapshot(rendered: MessageObject, forward: Forward) -> None:

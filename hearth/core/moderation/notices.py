@@ -18,7 +18,7 @@ SHOW_REASON_HEADER = "X-Hearth-Show-Reason"
 SHOW_REASON_PARAM = "show_reason"
 """Set if the caller wrote the reason for the affected user. Otherwise it is for moderators."""
 
-MESSAGE_KINDS = ("messages_deleted", "messages_restored")
+MESSAGE_KINDS = ("messages_deleted", "messages_restored", "messages_moved")
 """The kinds that count messages. One cleanup can write many of them."""
 
 MERGE_WINDOW_MS = 3_600_000

@@ -19,6 +19,8 @@ class MessageState:
         self.compactor: Compactor | None = None
         self.undo_locks: WeakValueDictionary[int, asyncio.Lock] = WeakValueDictionary()
         """Per guild: held while messages move between the log and their retained copies."""
+        self.unchanged_keys = set[tuple[int, int]]()
+        """The channel and message IDs that a move is reading. A log entry removes its key."""
         self.delivery_locks = WeakValueDictionary[tuple[int, int], asyncio.Lock]()
         """Per webhook and source message: held while a crosspost is delivered."""
         self.consumer_locks = defaultdict[str, asyncio.Lock](asyncio.Lock)

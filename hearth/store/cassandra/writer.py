@@ -5,6 +5,7 @@ import logging
 import time
 from collections import defaultdict, deque
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
+from itertools import pairwise
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -158,9 +159,7 @@ class CassandraWriter:
         queue, size = self._queue, 0
         batch: list[LogEntry] = []
         resumed: dict[_Channel, _Load] = {}
-        while queue and (
-            (len(batch) < MAX_BATCH_SIZE and size < MAX_BATCH_BYTES) or batch[-1].has_next
-        ):
+        while queue and len(batch) < MAX_BATCH_SIZE and size < MAX_BATCH_BYTES:
             if isinstance(item := queue[0], _Job):
                 break
             queue.popleft()
@@ -168,14 +167,25 @@ class CassandraWriter:
                 resumed[_channel_of(item.entries[0])] = item
                 batch += item.entries
                 size += sum(len(entry.value or b"") for entry in item.entries)
-            elif (load := self._deferred.get(_channel_of(item))) is not None:
-                load.blocked.append(item)
+                continue
+            change = self._take_change(item)
+            loads = (self._deferred.get(_channel_of(entry)) for entry in change)
+            if self._deferred and (load := next(filter(None, loads), None)) is not None:
+                load.blocked += change
             else:
-                batch.append(item)
-                size += len(item.value or b"")
+                batch += change
+                size += sum(len(entry.value or b"") for entry in change)
         for channel in resumed:
             queue.extendleft(reversed(self._deferred.pop(channel).blocked))
         return batch, resumed
+
+    def _take_change(self, first: LogEntry) -> list[LogEntry]:
+        """Return an entry with the queued ones that must share its transaction."""
+        change = [first]
+        while change[-1].has_next and self._queue and isinstance(self._queue[0], LogEntry):
+            change.append(self._queue[0])
+            self._queue.popleft()
+        return change
 
     async def _run_job(self, job: _Job) -> None:
         for channel, load in self._deferred.items():
@@ -260,9 +270,15 @@ class CassandraWriter:
         await asyncio.sleep(0)  # That suffices for cached channels.
         if running := [load.task for load in loads.values() if not load.task.done()]:
             await asyncio.wait(running, timeout=self.max_load_wait_s)
+        # A move changes two channels. Neither may be deferred, or succeed without the other.
+        linked = _find_linked_channels(entries)
+        results = [await loads[channel].task for channel in linked]
+        failure = next((result for result in results if isinstance(result, Exception)), None)
         edits: dict[_Channel, ChannelEdit | Exception] = {}
         for channel, load in loads.items():
-            if load.task.done():
+            if failure is not None and channel in linked:
+                edits[channel] = failure
+            elif load.task.done():
                 edits[channel] = load.task.result()
             else:
                 self._deferred[channel] = load
@@ -352,6 +368,15 @@ class CassandraWriter:
             batches[partition] = StoredBatch(checkpoint, [])
         await wal.commit(batches)
         return len(batches)
+
+
+def _find_linked_channels(entries: Sequence[LogEntry]) -> set[_Channel]:
+    """Return the channels of those changes that span more than one."""
+    linked: set[_Channel] = set()
+    for entry, following in pairwise(entries):
+        if entry.has_next and entry.channel_id != following.channel_id:
+            linked |= {_channel_of(entry), _channel_of(following)}
+    return linked
 
 
 def _channel_of(entry: LogEntry) -> _Channel:

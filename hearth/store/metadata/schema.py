@@ -53,6 +53,7 @@ from hearth.store.metadata.queries.login_methods import (
 from hearth.store.metadata.queries.member_records import MEMBER_RECORD_TABLES
 from hearth.store.metadata.queries.members import MEMBERS
 from hearth.store.metadata.queries.moderation_notices import MODERATION_NOTICES
+from hearth.store.metadata.queries.moves import MESSAGE_LOCATIONS
 from hearth.store.metadata.queries.notifications import DECISIONS
 from hearth.store.metadata.queries.oauth import (
     ACCESS_TOKENS,
@@ -155,6 +156,7 @@ TABLES: tuple[Table[Any], ...] = (
     *UNDO_TABLES,
     OWNER_ACTIONS,
     *ERASURE_TABLES,
+    MESSAGE_LOCATIONS,
     RETENTION_RULES,
     *IMPORT_TABLES,
     *MEMBER_RECORD_TABLES,

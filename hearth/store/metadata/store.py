@@ -46,6 +46,7 @@ from hearth.store.metadata.queries.login_methods import LoginMethodQueries
 from hearth.store.metadata.queries.member_records import MemberRecordQueries
 from hearth.store.metadata.queries.members import MemberQueries, UserLookup
 from hearth.store.metadata.queries.moderation_notices import ModerationNoticeQueries
+from hearth.store.metadata.queries.moves import MoveQueries
 from hearth.store.metadata.queries.notifications import NotificationQueries
 from hearth.store.metadata.queries.oauth import OAuthQueries
 from hearth.store.metadata.queries.operator import OperatorQueries
@@ -131,6 +132,7 @@ class SqlMetadataStore(
     EmojiQueries,
     ReadyQueries,
     ErasureQueries,
+    MoveQueries,
     ExportQueries,
     GuildQueries,
     ImportQueries,

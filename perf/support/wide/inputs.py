@@ -90,6 +90,9 @@ add("create_thread with a long text", {"message": {"content": Text(4000)}}, chan
 add("execute_slack_compatible_webhook with many blocks", SLACK)
 add("execute_github_compatible_webhook with many commits", PUSH)
 add("bulk_delete_messages of many", {"messages": ["{message}", Many(90, "member_message")]})
+MOVED = {"messages": [Many(100, "member_message")]}
+add("move_messages of many", MOVED | {"channel_id": "{target}"})
+add("move_messages to a new post", MOVED | {"channel_id": "{forum}", "name": "x"})
 add("refresh_attachment_urls of many", {"attachment_urls": [Many(50, build=lambda _: FILE_URL)]})
 add("ack_bulk of posts", _marks(4000, "archived_threads"))
 add("ack_bulk of channels", _marks(400, "channels"))

@@ -22,6 +22,7 @@ FORMS: Mapping[str, dict[str, Any]] = {
     "create_thread": {"name": "x"},
     "create_thread_from_message": {"name": "x"},
     "bulk_delete_messages": {"messages": ["1", "2"]},
+    "move_messages": {"messages": ["1"], "channel_id": "1"},
     "create_attachments": {"files": [{"filename": "a", "file_size": 1}]},
     "create_gif_upload": {"src": ""},
     "check_scheduled": {"channel_id": "1", "scheduled_at": "2100-01-01T00:00:00Z", "content": "x"},

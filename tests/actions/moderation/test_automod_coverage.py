@@ -22,7 +22,7 @@ DECIDED = {
         create_guild_scheduled_event update_guild_scheduled_event create_guild_emoji
         update_guild_emoji create_guild_sticker update_guild_sticker
         create_guild_soundboard_sound update_guild_soundboard_sound update_temporary_channel
-        put_role_menu""",
+        move_messages put_role_menu""",
     "checked when the message is sent": "create_attachments create_gif_upload",
     "checked by the rule for names": "update_guild_member update_my_nick add_guild_member",
     "checked for threads, and otherwise written by staff": "update_channel",

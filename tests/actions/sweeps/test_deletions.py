@@ -34,7 +34,7 @@ DECISIONS = {
         delete_recent_messages ban_user_from_guild bulk_ban_users_from_guild unban_user_from_guild
         run_ban_sweeps sweep_banned ban-sweeps sweep_thread prune_guild resume_prune remove_ban
         revoke_role remove_sso_members confirm_sso_removals undo_moderator_actions undo_my_actions
-        resume_undo
+        resume_undo finish_move
     """,
     "The owner or an operator can restore the community.": """
         delete_guild delete_guild_by_post delete_guild_as_operator

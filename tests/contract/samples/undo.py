@@ -10,6 +10,7 @@ from hearth.core.guilds.ownership import OwnerAction
 from hearth.core.guilds.roles import Role
 from hearth.core.messages.erasure.models import ErasedMessage, Erasure, MessageCopy, RetainedTitle
 from hearth.core.messages.files.assets import Asset
+from hearth.core.messages.moves import MessageLocation
 from hearth.core.moderation.retention.models import RetentionLimits, RetentionRule
 from hearth.core.moderation.undo import models
 from hearth.store.metadata import SqlMetadataStore
@@ -66,6 +67,7 @@ copy = MessageCopy(
 )
 erasure = Erasure(user_id=BOB, state=1)
 erased = ErasedMessage(channel_id=CHANNEL, id=958)
+location = MessageLocation(id=958, channel_id=CHANNEL, former_channel_ids=(DELETED,))
 transfer = OwnerAction(
     id=959,
     guild_id=GUILD,
@@ -99,6 +101,7 @@ UNDOS: list[Struct] = [
     retention,
     erasure,
     erased,
+    location,
     transfer,
 ]
 
@@ -113,6 +116,7 @@ CHANGED_UNDOS: list[Struct] = [
     replace(retention, wait_ms=0),
     replace(erasure, state=2),
     erased,
+    location,
     replace(transfer, user_id=None),
 ]
 
@@ -130,5 +134,6 @@ async def stored_undos(directory: SqlMetadataStore) -> list[Struct]:
         *await directory.retention_rules([-CHANNEL]),
         *await directory._few(ERASURES, ""),
         *await directory._few(ERASED_MESSAGES, ""),
+        *(await directory.get_message_locations([location.id])).values(),
         *await directory.list_owner_actions(GUILD),
     ]

@@ -577,6 +577,12 @@ async def many_messages(app: RoleMatrixEnv) -> dict[str, Any]:
     return {**at, "json": {"messages": [at["message_id"], at["message_id"] + 1]}}
 
 
+async def a_move(app: RoleMatrixEnv) -> dict[str, Any]:
+    at = await a_message(app)
+    body = {"messages": [at["message_id"]], "channel_id": at["channel_id"], "name": "Aside"}
+    return {**at, "json": body}
+
+
 async def a_voice(app: RoleMatrixEnv) -> dict[str, Any]:
     return {"channel_id": await app.channel(type=2)}
 
@@ -899,6 +905,8 @@ REST: dict[str, Row] = {
     "get_message": Row(in_channel(200), READ, prepare=a_message),
     "update_message": Row(in_channel(200), P.MANAGE_MESSAGES, {"flags": 4}, a_message),
     "delete_message": Row(in_channel(204), P.MANAGE_MESSAGES, prepare=a_message),
+    "move_messages": Row(in_channel(200), P.MANAGE_MESSAGES, prepare=a_move),
+    "get_moved_message": Row(in_guild(200, 200), prepare=a_message),
     "bulk_delete_messages": Row(in_channel(204), P.MANAGE_MESSAGES, prepare=many_messages),
     "add_my_message_reaction": Row(in_channel(204), READ | P.ADD_REACTIONS, prepare=a_reaction),
     "delete_my_message_reaction": Row(in_channel(204, 204), prepare=a_reaction),

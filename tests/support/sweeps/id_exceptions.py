@@ -61,6 +61,7 @@ IGNORED = {
     r"|request_(guild_members|last_messages)|subscribe_guilds?|ring_call|stop_ringing) body\S+": (
         "A batch skips unknown items."
     ),
+    r"get_moved_message path.message_id": "It answers null, as for a deleted message.",
     r"(delete_user_message_reaction|delete_thread_member) path.user_id"
     r"|(delete|list)_\w+ path.emoji_name": "There is nothing to list or remove.",
     r"revoke_oauth2_token body.token": "RFC 7009 requires success for an invalid token.",

@@ -130,6 +130,11 @@ add("update_message", {}, MENTIONS, UPLOAD, {"attachments": [{"id": "{attachment
 add("schedule_message", LATER, LATER | UPLOAD)
 add("list_messages", query={"around": "{message}"})
 add("bulk_delete_messages", {"messages": ["{message}", "{member_message}"]})
+add("move_messages", {"messages": ["{member_message}"], "channel_id": "{target}"})
+add(
+    "move_messages",
+    {"messages": ["{member_message}"], "channel_id": "{forum}", "name": "x", **TAGS},
+)
 add("add_my_message_reaction", emoji_name="xx:{emoji}")
 add("add_my_message_reaction", emoji_name="xx:{bot_emoji}", by="bot")
 add("create_poll_vote|get_answer_voters|poll_expire", message_id="{poll}")

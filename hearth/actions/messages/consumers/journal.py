@@ -216,6 +216,15 @@ def message_keys(rows: list[JournalRow], kinds: Container[int]) -> dict[MessageK
     return {entry[1:]: None for row in rows for entry in row.entries if entry[0] in kinds}
 
 
+def moved_ids(rows: list[JournalRow]) -> set[int]:
+    """Return the messages that a row deletes from one channel and restores in another."""
+    ids: set[int] = set()
+    for row in rows:
+        if restored := {id for kind, _, id in row.entries if kind == EntryKind.RESTORE}:
+            ids |= restored & {id for _, id in message_keys([row], {EntryKind.DELETE})}
+    return ids
+
+
 async def iter_chunks(runtime: Runtime, rows: list[JournalRow]) -> AsyncIterator[list[JournalRow]]:
     """Yield chunks of about `CHUNK_ENTRIES` entries, letting client requests run in between."""
     start = entries = 0

@@ -62,7 +62,9 @@ def _apply_entry(count: ThreadCount, kind: int, message_id: int) -> ThreadCount:
         messages, sent = count.messages + step, count.sent + step
         return replace(count, messages=messages, sent=sent, last_id=max(count.last_id, message_id))
     if kind == EntryKind.RESTORE:
-        return replace(count, messages=count.messages + step)
+        # A moved message is new to its thread, and sweeps find threads by `last_id`.
+        last_id = max(count.last_id, message_id)
+        return replace(count, messages=count.messages + step, last_id=last_id)
     if kind == EntryKind.DELETE:
         return replace(count, messages=max(0, count.messages - step))
     return count

@@ -11,6 +11,7 @@ from hearth.actions.messages.consumers import thread_counts
 from hearth.actions.messages.consumers.journal import (
     iter_messages,
     message_keys,
+    moved_ids,
     on_journal_change,
     read_journals,
     run_batches,
@@ -95,7 +96,9 @@ async def derive(runtime: Runtime, rows: list[JournalRow]) -> tuple[list[Entity]
     An edit can remove a mention but not add one, as on Discord.
     """
     created = message_keys(rows, {EntryKind.CREATE})
-    added = created | message_keys(rows, {EntryKind.RESTORE})
+    restored = message_keys(rows, {EntryKind.RESTORE})
+    moved = moved_ids(rows) if restored else ()  # They have pinged their readers already.
+    added = created | {key: None for key in restored if key[1] not in moved}
     updated = message_keys(rows, {EntryKind.UPDATE}).keys() - added.keys()
     stored = await runtime.metadata.message_mentions(updated)
     edited = {(row.channel_id, row.message_id) for row in stored}

@@ -40,6 +40,12 @@ async def import_deadlines(runtime: Runtime) -> dict[int, int]:
     return {id: until_ms for id, until_ms in deadlines.items() if until_ms > clock.now_ms()}
 
 
+async def is_importing(runtime: Runtime, guild_id: int) -> bool:
+    """Return whether an import can still add to a guild's history, or change it."""
+    runs = await runtime.metadata.list_import_runs()
+    return any(run.guild_id == guild_id and run.state in _UNFINISHED for run in runs)
+
+
 async def find_paused(runtime: Runtime, channels: Collection[Channel]) -> set[int]:
     """Return the channels that are on hold or newly imported, also through a guild or a parent."""
     filter_held, now_ms = runtime.metadata.filter_held, runtime.expiry_clock.now_ms()

@@ -16,6 +16,7 @@ from hearth.actions.moderation.undo.restore_members import (
     RestoreBatch,
     rejoin_threads,
 )
+from hearth.actions.moderation.undo.revert_moves import plan_move_back
 from hearth.actions.moderation.undo.step import UndoStep
 from hearth.actions.threads.update import set_thread_flag, thread_audit
 from hearth.core.commits import Entity
@@ -86,6 +87,7 @@ class UndoCommit(Struct):
     """The members whose new roles may exempt them from AutoMod, or no longer."""
     pardoned: set[int] = set()
     """The users whose kick or ban is undone."""
+    move_steps: list[Step] = []
 
     async def add(self, step: UndoStep) -> None:
         """Add the current step, and record the undo itself as an action by the caller."""
@@ -118,6 +120,13 @@ class UndoCommit(Struct):
         elif pairs:  # One entry for all, like the prune itself.
             changes = [FieldChange("restored_members", None, len(pairs))]
             self.audit.append(AuditDraft(AuditAction.MEMBER_UPDATE, None, changes))
+        for move in step.moves:
+            plan, move_step = await plan_move_back(step, move)
+            self.save += plan.save
+            self.beside += plan.store_only
+            self.audit += plan.audit
+            self.events += plan.events
+            self.move_steps.insert(0, move_step)  # The oldest move has the final location.
         for item in step.effects:
             if item.kind == "messages":
                 author = int(item.user_id) if item.user_id else None
@@ -159,7 +168,7 @@ class UndoCommit(Struct):
         members = [entity for entity in self.save if isinstance(entity, Member)]
         joining = [member for member in members if member.user_id not in scope.snapshot.members]
         async with (
-            follow_up_in_batches(scope, [*steps, *later_steps]) as entries,
+            follow_up_in_batches(scope, [*steps, *self.move_steps, *later_steps]) as entries,
             begin_memberships(scope, joining, is_undo=True) as admission,
         ):
             await scope.commit(

@@ -98,6 +98,8 @@ class UndoDraft:
         self.objects = Overlay[int, RestoredObject]({})
         self.message_counts: Mapping[int, Mapping[int, int]] = {}
         """Retained message counts, by action and channel."""
+        self.message_channels: dict[int, int] = {}
+        """The channels that accepted steps move messages back to, by message."""
         self._overlays: tuple[Overlay[int, Any], ...] = (
             self.guild,
             self.channels,

@@ -7,6 +7,7 @@ from collections.abc import AsyncIterator, Mapping, Sequence
 from hearth.actions.moderation.undo import (
     revert_channels,
     revert_members,
+    revert_moves,
     revert_objects,
     revert_retention,
     revert_roles,
@@ -23,6 +24,7 @@ from hearth.core.moderation.undo.models import (
     FieldChanged,
     HoldersChanged,
     MembersRemoved,
+    MessagesMoved,
     ModeratorAction,
     ObjectDeleted,
     OverwriteChanged,
@@ -48,6 +50,8 @@ async def create_draft(scope: GuildScope, actions: Sequence[ModeratorAction]) ->
     bans = await metadata.bans_for_users(guild_id, _subject_ids(actions))
     counts = await metadata.count_retained_messages(action.id for action in actions)
     channel_ids = {action.target_id or 0 for action in actions}.union(*counts.values())
+    effects = (effect for action in actions for effect in action.effects)
+    channel_ids |= {effect.target_id for effect in effects if isinstance(effect, MessagesMoved)}
     draft = UndoDraft(
         scope, deleted, bans, await metadata.threads(guild_id, channel_ids, deleted=True)
     )
@@ -167,6 +171,8 @@ async def _revert_effect(step: UndoStep, effect: Effect) -> None:
             revert_objects.restore_object(step, effect)
         case BanChanged():
             revert_members.revert_ban(step, effect)
+        case MessagesMoved():
+            await revert_moves.revert_move(step, effect)
 
 
 def _report_messages(step: UndoStep, counts: Mapping[int, int]) -> None:

@@ -64,6 +64,7 @@ def is_public_message(channel: Channel, message: Message, choices: Mapping[int, 
     asked_in_public = in_public and not (interaction and interaction.private)
     return (
         message.type in USER_MESSAGE_TYPES
+        and message.public is not False
         and not message.flags & _HIDDEN_FLAGS
         and (message.forward is not None or not message.flags & MessageFlag.HAS_SNAPSHOT)
         and not (interaction and interaction.root.command_type == _MESSAGE_COMMAND)

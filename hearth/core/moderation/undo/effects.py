@@ -21,6 +21,7 @@ from hearth.core.moderation.undo.models import (
     FieldChanged,
     HoldersChanged,
     MembersRemoved,
+    MessagesMoved,
     ObjectDeleted,
     OverwriteChanged,
     RoleCreated,
@@ -181,6 +182,8 @@ def effect_subject_ids(effect: Effect) -> tuple[int, ...]:
             return (effect.role.id,)
         case ObjectDeleted():
             return (effect.object.id,)
+        case MessagesMoved():
+            return effect.source_id, effect.target_id
         case _:
             return (effect.id,)
 

@@ -117,6 +117,16 @@ class ObjectDeleted(Struct, frozen=True, tag="object_deleted", omit_defaults=Tru
         return found
 
 
+class MessagesMoved(Struct, frozen=True, tag="messages_moved", kw_only=True):
+    """Messages that were moved. The move may have started their thread, or closed the old one."""
+
+    source_id: int
+    target_id: int
+    message_ids: tuple[int, ...]
+    created_target: bool = False
+    locked_source: bool = False
+
+
 Effect = (
     FieldChanged
     | OverwriteChanged
@@ -128,6 +138,7 @@ Effect = (
     | MembersRemoved
     | BanChanged
     | ObjectDeleted
+    | MessagesMoved
 )
 
 

@@ -19,7 +19,7 @@ class ModerationNoticeQueries(BaseQueries):
     async def list_notices(self, user_id: int, limit: int) -> list[ModerationNotice]:
         """Return a user's newest notices: `limit` about messages, and as many others."""
         notices: list[ModerationNotice] = []
-        for condition in ("kind IN (?, ?)", "kind NOT IN (?, ?)"):
+        for condition in ("kind IN (?, ?, ?)", "kind NOT IN (?, ?, ?)"):
             clause = f"WHERE user_id = ? AND {condition} ORDER BY id DESC LIMIT ?"
             notices += await self._few(MODERATION_NOTICES, clause, user_id, *MESSAGE_KINDS, limit)
         return notices

@@ -242,6 +242,7 @@ POLICIES = {
     "crossposts": _bookkeeping("links to published copies"),
     "copies": Policy("links to forwarded messages", "true", {"hidden": 0}),
     "erased_messages": _bookkeeping("records of deleted messages"),
+    "message_locations": _bookkeeping("links to moved messages"),
     # Bots
     "applications": Policy("applications", template={"name": "Recovered {id}"}),
     "application_emojis": _content("application emojis"),

@@ -1,0 +1,1 @@
+"""Moves messages between the channels of a guild, and finds them afterward."""

@@ -1,0 +1,66 @@
+"""Follows old links and replies to messages that have moved."""
+
+from hearth.actions.messages.render import decode_messages, render_messages, try_fetch_message
+from hearth.core.errors import ApiError
+from hearth.core.messages.models import Message
+from hearth.core.messages.moves import MovedMessageObject
+from hearth.core.operations import operation
+from hearth.core.permissions import P
+from hearth.core.rate_limits import Rate
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import GuildScope, MessageScope
+
+
+async def find_message(runtime: Runtime, channel_id: int, message_id: int) -> Message | None:
+    """Return a message from the channel that it was in, or from where it has moved."""
+    message = await try_fetch_message(runtime, channel_id, message_id)
+    return message or await find_moved_message(runtime, message_id)
+
+
+async def find_moved_message(runtime: Runtime, message_id: int) -> Message | None:
+    """Return a message that has a stored location. The caller must check access to its channel."""
+    location = (await runtime.metadata.get_message_locations([message_id])).get(message_id)
+    if location is None:
+        return None
+    records = await runtime.log.fetch([(id, message_id) for id in location.channel_ids])
+    return next(iter(decode_messages(records)), None)
+
+
+async def enter_channel(scope: GuildScope, channel_id: int) -> MessageScope:
+    """Return the caller's scope in another channel of this guild, or raise as a request would."""
+    await scope.runtime.archived_threads.load(scope.aggregate, channel_id)
+    params = {**scope.params, "channel_id": channel_id}
+    entered = MessageScope(scope.runtime, scope.aggregate, scope.caller, params)
+    entered.reason = scope.reason
+    entered.authorize()
+    return entered
+
+
+async def follow_move(scope: GuildScope, message_id: int) -> tuple[MessageScope, Message] | None:
+    """Return a moved message and the caller's scope there, unless they can't read it."""
+    message = await find_moved_message(scope.runtime, message_id)
+    if message is None:
+        return None
+    try:
+        entered = await enter_channel(scope, message.channel_id)
+    except ApiError as exc:
+        if exc.error.status >= 500:
+            raise
+        return None
+    return (entered, message) if entered.has_permission(P.READ_MESSAGE_HISTORY) else None
+
+
+@operation(
+    "GET", "/guilds/{guild_id}/moved-messages/{message_id}", rate=Rate(50, per=5), extension=True
+)
+async def get_moved_message(scope: GuildScope, message_id: int) -> MovedMessageObject:
+    """Return a message that a link or a reply names in the wrong channel.
+
+    One that the caller can't read looks like a deleted one.
+    """
+    found = await follow_move(scope, message_id)
+    if found is None:
+        return MovedMessageObject(message=None)
+    entered, message = found
+    (rendered,) = await render_messages(entered, [message], cold=True)
+    return MovedMessageObject(message=rendered)

@@ -1,0 +1,1 @@
+"""The operation that moves messages, and its outbox step."""

@@ -1,0 +1,112 @@
+"""Decides whether messages may move, and what their moderator must know first."""
+
+import math
+from collections.abc import Sequence
+
+from hearth.actions.moderation.retention.exemptions import is_importing
+from hearth.core.community.archive.rules import public_channel
+from hearth.core.errors import MAX_PINS, MESSAGE_NOT_MOVABLE, ApiError
+from hearth.core.guilds.channels import Channel
+from hearth.core.imports.bridge.audience import bridged_root
+from hearth.core.imports.bridge.models import INBOUND
+from hearth.core.messages.models import Message
+from hearth.core.messages.moves import (
+    MAX_MOVED_MARKS,
+    MoveObstacle,
+    MoveWarning,
+    adds_readers,
+    find_obstacle,
+    get_root,
+)
+from hearth.core.messages.pins import MAX_CHANNEL_PINS
+from hearth.core.permissions import P
+from hearth.core.threads.access import can_read_channel, can_read_history
+from hearth.core.threads.models import PINNED
+from hearth.runtime.moderation.retention import load_channel_rules
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import MessageScope
+
+SOURCE_PERMISSIONS = P.MANAGE_MESSAGES | P.READ_MESSAGE_HISTORY
+TARGET_PERMISSIONS = SOURCE_PERMISSIONS | P.SEND_MESSAGES
+
+
+def refusal(obstacle: MoveObstacle, message: Message | None = None) -> ApiError:
+    """Return the error for a move that no confirmation allows."""
+    culprit = {} if message is None else {"message_id": str(message.id)}
+    return ApiError(MESSAGE_NOT_MOVABLE, {"reason": obstacle, **culprit})
+
+
+async def require_movable(
+    source: MessageScope, target: MessageScope, messages: Sequence[Message], *, is_new: bool
+) -> None:
+    """Reject messages that would break in the target, or in its new thread if `is_new`."""
+    runtime, snapshot = source.runtime, source.snapshot
+    is_bridged = bridged_root(snapshot, source.channel) is not None
+    is_synced = await is_importing(runtime, source.guild.id)
+    for message in messages:
+        if obstacle := find_obstacle(message, snapshot.role_menus):
+            raise refusal(obstacle, message)
+        # Edits and deletions on Discord reach a copy only in its own channel.
+        if is_bridged and message.bridge == INBOUND:
+            raise refusal("synced", message)
+        if is_synced and await runtime.metadata.list_imported_pages(
+            message.channel_id, message.id, message.id
+        ):
+            raise refusal("synced", message)
+    for message in {each.author_id: each for each in messages}.values():
+        if not _keeps_access(target, message.author_id):
+            raise refusal("author_access", message)
+
+    ids = [message.id for message in messages]
+    marks = await runtime.log.load_marks(source.channel.id, ids, 0, cold=True)
+    for message in messages:
+        tallies = marks[message.id].tallies if message.id in marks else ()
+        if sum(tally.count for tally in tallies) > MAX_MOVED_MARKS:
+            raise refusal("too_many_reactions", message)
+    if pin_count := sum(each.pinned_at_ms is not None for each in marks.values()):
+        target.require(P.PIN_MESSAGES)
+        existing = [] if is_new else await runtime.log.pins(target.channel.id)
+        if len(existing) + pin_count > MAX_CHANNEL_PINS:
+            raise ApiError(MAX_PINS)
+
+
+def _keeps_access(target: MessageScope, author_id: int) -> bool:
+    """Return False for a person who could no longer edit or delete their message."""
+    snapshot, channel = target.snapshot, target.channel
+    member = snapshot.members.get(author_id)
+    if member is None or target.runtime.user(author_id).bot:
+        return True
+    can_read = can_read_channel(snapshot, author_id, channel.id)
+    return can_read and can_read_history(snapshot, member, channel)
+
+
+async def list_warnings(scope: MessageScope, target: Channel) -> list[MoveWarning]:
+    """Return what a move exposes the messages to. Reject one that would keep them longer."""
+    snapshot, source, warnings = scope.snapshot, scope.channel, list[MoveWarning]()
+    if adds_readers(snapshot, source=source, target=target):
+        warnings.append("readers")
+    if get_root(snapshot, source).nsfw and not get_root(snapshot, target).nsfw:
+        warnings.append("age_restriction")
+    is_published = scope.runtime.settings.public_archive and public_channel(snapshot, target)
+    if is_published and not public_channel(snapshot, source):
+        warnings.append("archive")
+
+    runtime = scope.runtime
+    before, after = await _load_lifetimes(runtime, source), await _load_lifetimes(runtime, target)
+    if any(new > old for old, new in zip(before, after, strict=True)):
+        raise refusal("longer_retention")
+    loses_pin = bool(source.flags & PINNED) and before[:2] != before[2:]
+    if after != before or loses_pin:
+        warnings.append("retention")
+    return warnings
+
+
+async def _load_lifetimes(runtime: Runtime, channel: Channel) -> list[float]:
+    """Return the days that a channel keeps messages and files, and the same for pinned ones."""
+    limits = [rule.enforced for rule in await load_channel_rules(runtime, channel)]
+    lifetimes: list[float] = []
+    for applying in (limits, [each for each in limits if not each.keep_pins]):
+        message_days = min((each.message_days or math.inf for each in applying), default=math.inf)
+        file_days = min((each.file_days or math.inf for each in applying), default=math.inf)
+        lifetimes += [message_days, min(message_days, file_days)]
+    return lifetimes

@@ -1,0 +1,71 @@
+"""Reverts a move by moving its messages back as they are now."""
+
+from msgspec.structs import replace
+
+from hearth.actions.messages.render import decode_messages
+from hearth.actions.moderation.moves.finish import PendingMove, move_step
+from hearth.actions.moderation.moves.plan import MovePlan, plan_move
+from hearth.actions.moderation.undo.step import UndoStep
+from hearth.core.moderation.undo.forms import EffectStatus
+from hearth.core.moderation.undo.models import MessagesMoved
+from hearth.core.permissions import P
+from hearth.runtime.outbox import Step
+
+
+async def revert_move(step: UndoStep, effect: MessagesMoved) -> None:
+    """Report whether a move can be undone. Messages that have moved on stay where they are."""
+    draft, channel_ids = step.draft, (effect.source_id, effect.target_id)
+    source = draft.channel(effect.source_id)
+    ids = await _list_in_target(step, effect)
+    status: EffectStatus
+    if not all(_exists(step, id) for id in channel_ids):
+        status = "gone"
+    elif not ids:
+        status = "changed"
+    else:
+        allowed = all(step.has_permission(P.MANAGE_MESSAGES, id) for id in channel_ids)
+        if effect.locked_source:
+            allowed &= step.has_permission(P.MANAGE_THREADS, effect.source_id)
+        status = step.get_status(allowed=allowed)
+    if status == "ready":
+        step.moves.append(effect)
+    fields = step.describe_channel(source)
+    step.report("messages_moved", status, effect.source_id, count=len(effect.message_ids), **fields)
+
+
+def _exists(step: UndoStep, channel_id: int) -> bool:
+    channel = step.draft.channel(channel_id)
+    if channel is None or step.draft.deleted.get(channel_id):
+        return False
+    return not channel.is_thread or step.draft.channels.get(channel.parent_id or 0) is not None
+
+
+async def _list_in_target(step: UndoStep, effect: MessagesMoved) -> list[int]:
+    """Return the messages that are in the target once the draft's later moves are undone."""
+    stored = await step.scope.runtime.metadata.get_message_locations(effect.message_ids)
+    locations = {id: row.channel_id for id, row in stored.items()} | step.draft.message_channels
+    return [id for id in effect.message_ids if locations.get(id) == effect.target_id]
+
+
+async def plan_move_back(step: UndoStep, effect: MessagesMoved) -> tuple[MovePlan, Step]:
+    """Return the changes and the outbox step that undo an accepted move."""
+    scope, runtime = step.scope, step.scope.runtime
+    ids = await _list_in_target(step, effect)
+    step.draft.message_channels |= dict.fromkeys(ids, effect.source_id)
+    stored = await runtime.metadata.get_message_locations(ids)
+    # After a crash, some may not have left yet. They need their old location back, too.
+    places = [(channel_id, id) for id, row in stored.items() for channel_id in row.channel_ids]
+    messages = decode_messages(await runtime.log.fetch(places))
+    target, source = step.draft.channel(effect.target_id), step.draft.channel(effect.source_id)
+    assert target is not None
+    assert source is not None
+    plan = await plan_move(
+        scope, messages, source=target, target_id=source.id, action_id=runtime.make_id()
+    )
+    if effect.locked_source and source.locked:
+        await runtime.archived_threads.load(scope.aggregate, source.id)
+        plan.reopen(scope, replace(source, locked=False))
+    pending = PendingMove(
+        move=effect, action_id=step.action.id, user_id=scope.caller.user_id, is_undo=True
+    )
+    return plan, move_step(scope, pending)

@@ -1,0 +1,159 @@
+"""Moving messages: the stored location, the request, and the rules that need no I/O."""
+
+from collections.abc import Container, Iterable, Sequence
+from typing import Annotated, Literal
+
+from msgspec import Meta, Struct
+from msgspec.structs import replace
+
+from hearth.core.bots.components.serialization import decode_components
+from hearth.core.bots.components.tree import walk_stored
+from hearth.core.guilds.channels import Channel, ChannelName, ChannelType
+from hearth.core.guilds.models import Snapshot
+from hearth.core.guilds.readers import has_other_readers
+from hearth.core.ids import MAX_ID
+from hearth.core.imports.bridge.models import INBOUND
+from hearth.core.messages.models import (
+    USER_MESSAGE_TYPES,
+    Message,
+    MessageFlag,
+    MessageObject,
+    MessageType,
+)
+from hearth.core.serialization import Form, Snowflake
+from hearth.core.validation import FormProblem
+
+MAX_MOVED_MESSAGES = 1000
+"""Maximum length of a thread that moves as a whole."""
+
+MAX_MOVED_MARKS = 2000
+"""Maximum reactions and votes of a message that moves. They share its transaction."""
+
+_MAX_IMPORTED_CHANNELS = 20
+
+MoveWarning = Literal["readers", "age_restriction", "archive", "retention"]
+"""What the destination adds: readers, minors, the web, or an earlier deletion."""
+
+MoveObstacle = Literal[
+    "system_message",
+    "has_thread",
+    "interactive",
+    "published",
+    "synced",
+    "too_many_reactions",
+    "too_many_messages",
+    "author_access",
+    "longer_retention",
+    "opens_post",
+]
+
+
+class MessageLocation(Struct, frozen=True, gc=False, kw_only=True):
+    """The channel of a message that old links and replies look for elsewhere.
+
+    A move stores this first, so the message can still be in one of `former_channel_ids`.
+    """
+
+    id: int
+    channel_id: int
+    former_channel_ids: tuple[int, ...] = ()
+
+    @property
+    def channel_ids(self) -> tuple[int, ...]:
+        """All channels that may have the message."""
+        return *self.former_channel_ids, self.channel_id
+
+    def moved_to(self, channel_id: int) -> "MessageLocation":
+        """Return the location after another move."""
+        former_ids = {*self.channel_ids} - {channel_id}
+        return replace(self, channel_id=channel_id, former_channel_ids=tuple(sorted(former_ids)))
+
+
+class MoveForm(Form, kw_only=True):
+    """Request body for move_messages. Without `messages`, a whole thread moves and is closed."""
+
+    channel_id: Snowflake
+    messages: Annotated[list[Snowflake], Meta(min_length=1, max_length=100)] | None = None
+    name: ChannelName | None = None
+    """The title of a new thread or post in `channel_id`, which then takes the messages."""
+    applied_tags: Annotated[list[Snowflake], Meta(max_length=5)] | None = None
+    accepted_warnings: Annotated[list[MoveWarning], Meta(max_length=4)] | None = None
+
+    def problems(self) -> Iterable[FormProblem]:
+        """Check that tags come with a new post."""
+        if self.applied_tags and self.name is None:
+            yield ("name",), "BASE_TYPE_REQUIRED", "This field is required"
+
+
+class MoveObject(Struct, gc=False, kw_only=True):
+    """A finished move. `message_id` is its oldest message, and `action_id` undoes it."""
+
+    action_id: str
+    channel_id: str
+    message_id: str
+    count: int
+
+
+class MovedMessageObject(Struct, kw_only=True):
+    """A message in its current channel. Null if it isn't known to have moved, or is hidden."""
+
+    message: MessageObject | None
+
+
+def find_obstacle(message: Message, role_menu_ids: Container[int]) -> MoveObstacle | None:
+    """Return why a message must stay in its channel."""
+    if message.type not in USER_MESSAGE_TYPES:
+        return "system_message"
+    if message.flags & MessageFlag.HAS_THREAD:
+        return "has_thread"
+    if message.flags & (MessageFlag.CROSSPOSTED | MessageFlag.IS_CROSSPOST):
+        return "published"
+    is_waiting = bool(message.flags & MessageFlag.LOADING)
+    if is_waiting or message.id in role_menu_ids or _has_controls(message):
+        return "interactive"
+    return None
+
+
+def _has_controls(message: Message) -> bool:
+    """Return whether a bot handles clicks on a message. It would answer in the wrong channel."""
+    if message.components is None:
+        return False
+    components = walk_stored(decode_components(message.components))
+    return any("custom_id" in item and not item.get("disabled") for _, item in components)
+
+
+def relocate(message: Message, channel_id: int, *, is_widening: bool) -> Message:
+    """Return a message as its new channel stores it."""
+    message = replace(message, channel_id=channel_id)
+    if message.type == MessageType.REPLY and message.reference is not None:
+        # A reply quotes only from its own channel, whose readers may lack the old one.
+        message = replace(message, reference=replace(message.reference, channel_id=channel_id))
+    if message.bridge != INBOUND:
+        message = replace(message, bridge=None)
+    if is_widening and not message.public:
+        message = replace(message, public=False)
+    return message
+
+
+def import_location(message: Message, former_ids: Sequence[int]) -> MessageLocation:
+    """Return the location of a message from an export, which is untrusted."""
+    valid_ids = {id for id in former_ids[:_MAX_IMPORTED_CHANNELS] if 0 < id <= MAX_ID}
+    former = tuple(sorted(valid_ids - {message.channel_id}))
+    return MessageLocation(id=message.id, channel_id=message.channel_id, former_channel_ids=former)
+
+
+def get_root(snapshot: Snapshot, channel: Channel) -> Channel:
+    """Return a channel, or a thread's parent."""
+    return snapshot.channels[channel.parent_id or 0] if channel.is_thread else channel
+
+
+def adds_readers(snapshot: Snapshot, *, source: Channel, target: Channel) -> bool:
+    """Return whether somebody may read `target` who can't read `source`."""
+    if source.type != ChannelType.PRIVATE_THREAD:
+        return has_other_readers(snapshot, get_root(snapshot, target), source=source)
+    if target.type != ChannelType.PRIVATE_THREAD or target.parent_id != source.parent_id:
+        return True
+    source_thread, target_thread = snapshot.thread(source.id), snapshot.thread(target.id)
+    if source_thread is None or target_thread is None:
+        return True
+    return not target_thread.members.keys() <= source_thread.members.keys()
