@@ -84,6 +84,24 @@ async def test_a_link_to_something_hidden_is_like_one_to_nothing(app, site):
         assert await describe(app, *ids) is None
 
 
+async def test_links_follow_a_merged_post_while_it_stays_public(app, site):
+    duplicate = await write_post(site, "Duplicate", "Older question")
+    reply = await site.send(duplicate, BOB, content="Older reply")
+    post = await site.post()
+    await app.call("move_messages", ANN, {"channel_id": post}, channel_id=duplicate)
+    assert await site.replies(post) == ["Older question", "Older reply"]
+    paths = {id: f"/archive/{site.id}/{post}?after={id - 1}#m{id}" for id in (duplicate, reply)}
+    assert (await describe(app, GUILD, duplicate)).path == paths[duplicate]
+    assert (await describe(app, GUILD, duplicate, reply)).path == paths[reply]
+    archive = routes.ArchiveRoutes(app.entry, 1)
+    request = SimpleNamespace(path=f"/archive/{site.id}/{duplicate}", query={}, headers={})
+    assert (await archive.respond(request, "reader")).headers["Location"] == paths[duplicate]
+    body = {"channel_id": TEXT, "messages": [duplicate, reply]}
+    await app.call("move_messages", ANN, body, channel_id=post)
+    assert await describe(app, GUILD, duplicate, reply) is None
+    assert (await archive.respond(request, "reader")).status == 404
+
+
 async def test_a_busy_server_defers_the_lookup_of_every_link(app, site):
     archive = routes.ArchiveRoutes(app.entry, 1)
     for _ in range(routes.PAGES_PER_ADDRESS.limit):

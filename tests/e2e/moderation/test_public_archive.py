@@ -38,7 +38,7 @@ async def test_writers_see_that_a_channel_is_public(server, browser, clients):
     await inspector.look(page, "notice")
     await api.put(f"/users/@me/archive-consents/{guild}", {"choice": "all"})
     await expect(notice).to_contain_text("Anyone can read")
-    await _join_from_post(server, browser, inspector, forum, post)
+    await _join_from_post(server, browser, inspector, guild, forum, post)
     for enabled in (False, True):
         server.admin_call("change_server_settings", {"values": {"archive.enabled": enabled}})
         await expect(notice).to_have_count(int(enabled))
@@ -50,10 +50,11 @@ async def test_writers_see_that_a_channel_is_public(server, browser, clients):
     assert ann.faults == inspector.faults == []
 
 
-async def _join_from_post(server, browser, inspector, forum, post):
+async def _join_from_post(server, browser, inspector, guild, forum, post):
     """Read a post in the client's look, sign up, and arrive in it. So does a member."""
     page, url = await browser.new_page(), f"{server.url}/archive/{forum}/{post}"
-    await page.goto(url)
+    await page.goto(f"{server.url}/channels/{guild}/{post}")
+    await expect(page).to_have_url(url)
     assert await page.evaluate("document.fonts.load('1em inter-bundled').then((all) => all.length)")
     await expect(page.locator("code .keyword")).to_have_text("import")
     await inspector.look(page, "archive")

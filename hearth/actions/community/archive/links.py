@@ -1,6 +1,6 @@
 """Finds the public pages of the channels, posts, messages and files that a page refers to."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 from msgspec import Struct
 
@@ -24,8 +24,27 @@ class ArchiveLinkQuery(Struct):
 
 
 async def load_links(runtime: Runtime, references: Iterable[Reference]) -> dict[str, PageLink]:
-    """Return the pages of the public ones among `references`, in any guild, by `Reference.key`."""
+    """Return the pages of the public ones among `references`, in any guild, by `Reference.key`.
+
+    A moved message is found where it is now, and so is the first message of a merged post.
+    """
     wanted = [*dict.fromkeys(references)][:MAX_REFERENCES]
+    links = await _find_pages(runtime, wanted)
+    missing = {item: item.message_id or item.channel_id for item in wanted if item.key not in links}
+    if not missing:
+        return links
+    locations = await runtime.metadata.get_message_locations({*missing.values()})
+    moves = [
+        (item, Reference(channel_id, message_id))
+        for item, message_id in missing.items()
+        if message_id in locations
+        for channel_id in locations[message_id].channel_ids
+    ]
+    moved = await _find_pages(runtime, [new for _, new in moves])
+    return links | {old.key: moved[new.key] for old, new in moves if new.key in moved}
+
+
+async def _find_pages(runtime: Runtime, wanted: Sequence[Reference]) -> dict[str, PageLink]:
     if not wanted:
         return {}
     roots = await runtime.metadata.published_roots({item.channel_id for item in wanted})

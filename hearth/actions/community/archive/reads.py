@@ -81,10 +81,14 @@ async def get_archive_post(scope: ArchiveScope, post_id: int, after: int) -> Arc
     # Replies that were moved here can be older than the first message.
     found = [message for message in decode_messages(records[::-1]) if message.id != post_id]
     page = found[: _count_within_budget(found[:REPLIES_PER_PAGE])]
-    first, *replies = await render_messages(
-        scope, await _require_post(scope, post_id, page, threads)
+    answer_id = threads[post_id].answer_id if threads and scope.channel.questions else None
+    is_elsewhere = answer_id and all(message.id != answer_id for message in page)
+    extra = decode_messages(await log.fetch([(post_id, answer_id or 0)])) if is_elsewhere else []
+    first, *others = await render_messages(
+        scope, await _require_post(scope, post_id, [*page, *extra], threads)
     )
     written_ids = [message.id for message in page if message.type in USER_MESSAGE_TYPES]
+    replies = [reply for reply in others if reply.id in written_ids]
     for index, reply in enumerate(replies):
         reply.hidden_before = written_ids.index(reply.id) - index
     return ArchivePostPage(
@@ -94,6 +98,7 @@ async def get_archive_post(scope: ArchiveScope, post_id: int, after: int) -> Arc
         hidden=len(written_ids) - len(replies),
         next_after=page[-1].id if len(found) > len(page) else None,
         previous_after=await _find_previous_cursor(scope, post_id, after) if threads else 0,
+        answer=next((reply for reply in others if reply.id == answer_id), None),
     )
 
 

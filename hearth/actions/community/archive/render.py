@@ -16,7 +16,7 @@ from hearth.core.community.archive.views import (
 from hearth.core.guilds.channels import FORUM_TYPES, Channel
 from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.models import Message
-from hearth.core.text.references import Reference, find_references
+from hearth.core.text.references import PageLink, Reference, find_references
 from hearth.runtime.moderation.paused import is_invite_paused
 from hearth.runtime.runtime import Runtime
 
@@ -97,11 +97,11 @@ async def render_messages(scope: ArchiveScope, public: Sequence[Message]) -> lis
 async def render_posts(
     scope: ArchiveScope, firsts: Sequence[ArchiveMessage], threads: Mapping[int, Channel]
 ) -> list[ArchivePost]:
-    """Add titles, tags and reply counts."""
-    counts = {
-        count.thread_id: count.messages
-        for count in await scope.runtime.metadata.thread_counts(threads)
-    }
+    """Add titles, tags, reply counts and solutions."""
+    counts = await scope.runtime.metadata.thread_counts(threads)
+    reply_counts = {count.thread_id: count.messages for count in counts}
+    solved = [threads[count.thread_id] for count in counts if count.solved]
+    solutions = await _load_solutions(scope, solved)
     titles, posts = await scope.load_titles(threads), list[ArchivePost]()
     for first in firsts:
         applied = threads[first.id].applied_tags if first.id in threads else ()
@@ -111,10 +111,22 @@ async def render_posts(
             title=titles.get(first.id, ""),
             tags=tags,
             first=first,
-            reply_count=counts.get(first.id, 0),
+            reply_count=reply_counts.get(first.id, 0),
+            solution=solutions.get(first.id),
         )
         posts.append(post)
     return posts
+
+
+async def _load_solutions(scope: ArchiveScope, solved: Sequence[Channel]) -> dict[int, PageLink]:
+    """Return the pages of these posts' answers. A post with a hidden one looks unsolved."""
+    if not scope.channel.questions:
+        return {}
+    answers = {
+        post.id: Reference(post.answer_post_id or post.id, post.answer_id or 0) for post in solved
+    }
+    links = await load_links(scope.runtime, answers.values())
+    return {id: links[answer.key] for id, answer in answers.items() if answer.key in links}
 
 
 def _join_sources(parts: Sequence[ArchivePart]) -> str:

@@ -167,13 +167,17 @@ class Pages:
         first = self._view(channel, post, post.first)
         title, summary = first.title_and_summary(post.title, channel.name)
         path = f"{first.path}?after={after}" if after else first.path
-        authors = {message.id: message.author for message in (post.first, *page.replies)}
+        shown = filter(None, (post.first, page.answer, *page.replies))
+        authors = {message.id: message.author for message in shown}
+        answer = page.answer and self._view(channel, post, page.answer)
         budget, comments = _Budget(), list[dict[str, Any]]()
         # A reply's permalink has the cursor just before it.
         linked_id = next((reply.id for reply in page.replies if reply.id == after + 1), 0)
         place = _Place(channel, post, linked_id)
 
         def reply(message: ArchiveMessage) -> Markup:
+            if page.answer and message.id == page.answer.id:
+                return join()
             view = self._view(channel, post, message)
             comment = view.structured_data("Comment")
             if "text" in comment or "image" in comment:  # Google rejects any other.
@@ -196,6 +200,7 @@ class Pages:
             tag("h1" if post.title else "h1.derived", title, dir="auto"),
             tag("div.row", *_tags(post)),
             first.article(authors),
+            self._solution(post, answer and answer.article(authors)),
             tag("nav.pages", *earlier, id="replies") if after else None,
             *replies,
             tag("p.note", pluralize(strings.hidden, hidden)) if hidden else None,
@@ -213,6 +218,12 @@ class Pages:
             "mainEntityOfPage": self._origin + first.path,
             "comment": comments,
         }
+        accepted = answer and answer.structured_data("Answer")
+        if accepted and "text" in accepted:  # Google rejects a question without such an answer.
+            question = {"text": title, **first.structured_data("Question"), "name": title}
+            # Most other replies are conversation, which Google rules out as answers.
+            question |= {"answerCount": 1, "acceptedAnswer": accepted, "comment": comments}
+            data = {"@context": data["@context"], "@type": "QAPage", "mainEntity": question}
         head = self.metadata(title, summary, path, "article", first.images)
         return self._layout(title, join(head, json_ld(data)), main, channel, place)
 
@@ -276,6 +287,15 @@ class Pages:
                 post.solution and tag("span.solved", strings.solved),
             ),
         )
+
+    def _solution(self, post: ArchivePost, answer: Markup | None) -> Markup | None:
+        """Return the marked reply, or a link to the post that has the answer."""
+        if answer:
+            return tag("section.answer", tag("h2.solved", self._strings.answer), answer)
+        if post.solution is None:
+            return None
+        label = self._strings.answered_in.format(name=post.solution.name)
+        return tag("section.answer", tag("a.solved", label, href=post.solution.path))
 
     def _search_form(self, channel: ArchiveChannel, query: str = "") -> Markup:
         label = self._strings.search

@@ -11,6 +11,7 @@ from typing import TypeVar
 
 from aiohttp import web
 
+from hearth.actions.community.archive.links import load_links
 from hearth.actions.community.archive.reads import (
     get_archive_file,
     get_archive_post,
@@ -29,6 +30,7 @@ from hearth.core.ids import MAX_ID
 from hearth.core.operations import SYSTEM, Handler
 from hearth.core.rate_limits import Rate
 from hearth.core.text.markup import tag
+from hearth.core.text.references import Reference
 from hearth.net.rest.archive.app_links import APP_LINK, PublicPage, find_public_page
 from hearth.net.rest.archive.pages import ATOM, MAX_QUERY_LENGTH, Pages
 from hearth.net.rest.archive.style import STYLE, STYLE_PATH, STYLE_VERSION
@@ -153,6 +155,8 @@ class ArchiveRoutes:
                 )
             return document.respond(request)
         except ApiError as error:
+            if route == "post" and (moved := await self._find_moved_post(path, ids)):
+                return _redirect_to(moved)
             status = 503 if error.error is INDEX_NOT_READY else error.error.status
             page = self._pages(_language(request)).error(status)
             headers = _HEADERS | ({} if status == 404 else {"Retry-After": str(RETRY_AFTER_S)})
@@ -186,8 +190,16 @@ class ArchiveRoutes:
     async def _redirect(self, path: str) -> web.Response:
         await self._page_throttle.pause(READ_CPU_S)
         link = await find_public_page(self._runtime, path)
-        location = f"/login?next={path}" if link is None else link.path
-        return web.Response(status=302, headers=_HEADERS | {"Location": location})
+        return _redirect_to(f"/login?next={path}" if link is None else link.path)
+
+    async def _find_moved_post(self, path: str, ids: Sequence[str]) -> str | None:
+        """Return the new address of a post that was merged into a public one."""
+        with suppress(ApiError):
+            reference = Reference(*map(_parse_id, ids))
+            link = (await load_links(self._runtime, [reference])).get(reference.key)
+            if link and not link.is_file and link.path != path:
+                return link.path
+        return None
 
     async def _refuse(self, request: web.BaseRequest, wait_s: float) -> web.Response:
         if not self._refusing.locked():
@@ -287,6 +299,10 @@ def _find_route(path: str) -> tuple[str | None, Sequence[str]]:
         if found := pattern.fullmatch(path):
             return name, found.groups()
     return None, ()
+
+
+def _redirect_to(location: str) -> web.Response:
+    return web.Response(status=302, headers=_HEADERS | {"Location": location})
 
 
 def _language(request: web.BaseRequest) -> str:
