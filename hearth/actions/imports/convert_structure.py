@@ -233,7 +233,8 @@ async def prepare_threads(
         change, capacity = ImportChange(), MAX_ACTIVE_PER_GUILD - len(snapshot.threads)
         for thread in builder.build_threads(page, existing.union(snapshot.threads), user_ids):
             is_post = snapshot.channels[thread.parent_id or 0].type in FORUM_TYPES
-            count = ThreadCount(thread_id=thread.id, starter_id=thread.id if is_post else 0)
+            has_own_starter = is_post or thread.contact
+            count = ThreadCount(thread_id=thread.id, starter_id=thread.id if has_own_starter else 0)
             change.ids.append(thread.id)
             if thread.archived:
                 change.beside += [thread, count]

@@ -49,6 +49,8 @@ def can_invite(scope: ChannelScope, thread: Channel) -> bool:
         return True
     if scope.member is None:  # Webhooks and interaction responses cannot add members.
         return False
+    if thread.contact:
+        return scope.has_permission(P.MANAGE_THREADS)
     return (
         thread.invitable
         or thread.owner_id == scope.caller.user_id
@@ -60,7 +62,8 @@ async def users_added_by(scope: ChannelScope, thread: Channel, message: Message)
     """Return the author and the mentioned users who are eligible to join the thread."""
     snapshot = scope.snapshot
     candidates = [message.author_id] if scope.member is not None else []
-    if can_invite(scope, thread):
+    # A request to the moderators often names the one person who must not read it.
+    if can_invite(scope, thread) and not thread.contact:
         # A reply must not bring back someone who was removed from a private thread.
         private = thread.type == ChannelType.PRIVATE_THREAD
         candidates += [i for i in message.mentions if not private or f"{i}>" in message.text]
@@ -154,7 +157,7 @@ def free_active_thread_slot(scope: GuildScope) -> tuple[list[Any], list[Event]]:
     unpinned = [thread for thread in threads.values() if not thread.channel.flags & PINNED]
     if not unpinned:
         raise ApiError(MAX_ACTIVE_THREADS)
-    least_active = min(unpinned, key=lambda thread: thread.active_at_ms)
+    least_active = min(unpinned, key=lambda thread: (thread.channel.contact, thread.active_at_ms))
     return [as_archived(least_active, scope.runtime.wall_ms())], [
         ThreadUpdate(least_active.channel.id)
     ]

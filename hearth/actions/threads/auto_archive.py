@@ -9,6 +9,7 @@ from hearth.core.errors import UNAUTHORIZED, ApiError
 from hearth.core.guilds.channels import Channel
 from hearth.core.ids import created_ms
 from hearth.core.operations import SYSTEM, operation
+from hearth.core.threads.contact import awaits_moderators
 from hearth.core.threads.events import ThreadUpdate
 from hearth.core.threads.models import PINNED, Thread
 from hearth.runtime.dispatch import dispatch
@@ -71,6 +72,8 @@ async def archive_idle_threads(scope: GuildScope) -> bool:
 def _is_idle(scope: GuildScope, thread: Thread, now_ms: int) -> bool:
     channel = thread.channel
     if thread.idle_at_ms > now_ms or channel.flags & PINNED:
+        return False
+    if awaits_moderators(scope.snapshot, thread):
         return False
     # The counters may lack the newest message.
     sent_ms = created_ms(scope.runtime.log.last_id(channel.id) or 0)

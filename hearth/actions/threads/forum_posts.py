@@ -74,7 +74,7 @@ async def publish_post(
         await start_thread(
             scope, thread, starter_id=thread.id, user_ids=user_ids, store_only=[*files, *entries]
         )
-        first = await send_message(_post_scope(scope, thread), message, nonce_key=nonce_key)
+        first = await send_message(post_scope(scope, thread), message, nonce_key=nonce_key)
     if scope.caller.kind == "user":
         runtime.acknowledge(
             MessageAck(scope.caller.user_id, scope.channel.id, thread.id, runtime.wall_ms())
@@ -88,12 +88,12 @@ async def first_messages(scope: ChannelScope, post_ids: list[int]) -> list[Messa
     snapshot = await scope.runtime.archived_threads.extend_snapshot(scope.snapshot, post_ids)
     for first in decode_messages(await scope.runtime.log.fetch([(id, id) for id in post_ids])):
         if (post := snapshot.channel(first.id)) is not None:
-            rendered += await render_messages(_post_scope(scope, post), [first])
+            rendered += await render_messages(post_scope(scope, post), [first])
     return rendered
 
 
-def _post_scope(scope: ChannelScope, thread: Channel) -> ChannelScope:
+def post_scope(scope: ChannelScope, thread: Channel) -> ChannelScope:
     """Return a post's scope, with the permissions that the caller has in its forum."""
-    post_scope = copy(scope)
-    post_scope.channel, post_scope.snapshot = thread, scope.aggregate.snapshot or scope.snapshot
-    return post_scope
+    inside = copy(scope)
+    inside.channel, inside.snapshot = thread, scope.aggregate.snapshot or scope.snapshot
+    return inside

@@ -72,7 +72,7 @@ _PUBLIC_THREAD_TYPES: dict[int, ChannelType] = {
 """The type of a public thread, by the type of its channel."""
 
 
-async def _replay_thread(scope: MessageScope, id: str, body: object) -> ThreadObject | None:
+async def replay_thread(scope: MessageScope, id: str, body: object) -> ThreadObject | None:
     """Return the thread or post that an earlier attempt has created."""
     thread_id = int(id)
     if await awaits_discard(scope, thread_id):
@@ -94,7 +94,7 @@ async def _replay_thread(scope: MessageScope, id: str, body: object) -> ThreadOb
     lock="call",
     status=201,
     files=P.ATTACH_FILES,
-    retry=Creation(ThreadCount, _replay_thread, "thread_id"),
+    retry=Creation(ThreadCount, replay_thread, "thread_id"),
 )
 async def create_thread(scope: MessageScope, body: ThreadOrPostBody) -> ThreadObject | PostObject:
     """Start a thread, private unless `type` says otherwise. In a forum, create a post."""
@@ -127,7 +127,7 @@ async def create_thread(scope: MessageScope, body: ThreadOrPostBody) -> ThreadOb
     rate=CREATE_RATE,
     lock="call",
     status=201,
-    retry=Creation(ThreadCount, _replay_thread, "thread_id"),
+    retry=Creation(ThreadCount, replay_thread, "thread_id"),
 )
 async def create_thread_from_message(
     scope: MessageScope, message_id: int, body: ThreadFromMessage

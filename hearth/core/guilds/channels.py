@@ -209,6 +209,8 @@ class Channel(Struct, frozen=True, gc=False, kw_only=True):
     """The reply that is marked as a post's answer. `ThreadCount.solved` says whether it exists."""
     answer_post_id: int | None = None
     """Like `answer_id`, if another post is the answer. Some readers may not see that post."""
+    contact: bool = False
+    """Whether a private thread is its owner's request to the moderators."""
 
     @property
     def is_thread(self) -> bool:

@@ -96,6 +96,9 @@ class Guild(Struct, frozen=True, gc=False, kw_only=True):
     auto_role: AutoRole | None = None
     greeting_inherited: bool = False
     """Whether the greeting's sender is a former owner, who needs no permission for it."""
+    contact_channel_id: int | None = None
+    """Where members open private threads with the role `contact_role_id`."""
+    contact_role_id: int | None = None
 
 
 class MemberSummary(Struct, frozen=True, gc=False, array_like=True):
@@ -303,6 +306,9 @@ class GuildObject(Struct, gc=False, kw_only=True):
     incidents_data: IncidentsObject | None
     approximate_member_count: int | UnsetType = UNSET
     approximate_presence_count: int | UnsetType = UNSET
+    contact_channel_id: str | UnsetType = UNSET
+    """Present if members can contact the moderators. A Hearth extension, like the next field."""
+    contact_role_id: str | UnsetType = UNSET
 
 
 def _optional_id(value: int | None) -> str | None:
@@ -360,6 +366,8 @@ def guild_object(snapshot: Snapshot, *, with_counts: bool = False) -> GuildObjec
         incidents_data=incidents_object(guild),
         approximate_member_count=snapshot.member_count if with_counts else UNSET,
         approximate_presence_count=snapshot.online_count if with_counts else UNSET,
+        contact_channel_id=_optional_id(guild.contact_channel_id) or UNSET,
+        contact_role_id=_optional_id(guild.contact_role_id) or UNSET,
     )
 
 

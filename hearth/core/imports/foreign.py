@@ -135,6 +135,7 @@ class ForeignChannel(Struct, kw_only=True, omit_defaults=True):
     member_ids: list[int] = []
     """The members of a thread."""
     creates_rooms: bool = False
+    contact: bool = False
     questions: bool = False
     answer_id: int | None = None
     answer_post_id: int | None = None
@@ -227,6 +228,8 @@ class ForeignGuild(Struct, kw_only=True, omit_defaults=True):
     greeting_channel_id: int | None = None
     role_menus: list[ForeignRoleMenu] = []
     auto_role_id: int | None = None
+    contact_channel_id: int | None = None
+    contact_role_id: int | None = None
 
 
 class ForeignAttachment(Struct, kw_only=True, omit_defaults=True):

@@ -78,6 +78,7 @@ _SPECIAL_CHANNELS = {
     "public_updates_channel_id": _TEXT_TYPES,
     "safety_alerts_channel_id": _TEXT_TYPES,
     "greeting_channel_id": _TEXT_TYPES,
+    "contact_channel_id": (_T.GUILD_TEXT,),
 }
 
 F = TypeVar("F", ForeignRole, ForeignChannel, ForeignEmoji, ForeignSticker)
@@ -139,6 +140,7 @@ def convert_guild(foreign: ForeignGuild, owner_id: int, losses: LossTracker) -> 
         features=tuple(features),
         nsfw_level=clamp(foreign.nsfw_level, 0, 3),
         auto_role=convert_auto_role(foreign),
+        contact_role_id=valid_id(foreign.contact_role_id),
         raid_protection=foreign.raid_protection,
         raid_limit=clamp(foreign.raid_limit or 0, 0, 10_000) or None,
         # A DM greeting arrives without its sender, or a file could send DMs in anybody's name.
@@ -497,6 +499,7 @@ class StructureBuilder:
             archived=state.archived,
             locked=state.locked,
             invitable=state.invitable,
+            contact=thread.contact and kind == _T.PRIVATE_THREAD,
             auto_archive_duration=_valid_choice(
                 state.auto_archive_duration, ArchiveMinutes, DEFAULT_ARCHIVE_MINUTES
             ),

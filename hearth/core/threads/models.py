@@ -171,6 +171,8 @@ class ThreadObject(Struct, gc=False, kw_only=True):
     applied_tags: list[str] | UnsetType = UNSET
     member: ThreadMemberObject | UnsetType = UNSET
     newly_created: bool | UnsetType = UNSET
+    contact: bool | UnsetType = UNSET
+    """True if its owner opened it to contact the moderators. A Hearth extension."""
     last_reply: LastReplyObject | UnsetType = UNSET
     """Present in a forum post with replies. A Hearth extension, like the following fields."""
     replied: bool | UnsetType = UNSET
@@ -217,6 +219,7 @@ def thread_object(
         last_pin_timestamp=UNSET if last_pin_ms is None else timestamp(last_pin_ms),
         applied_tags=[str(tag_id) for tag_id in channel.applied_tags] or UNSET,
         member=UNSET if membership is None else thread_member_object(membership),
+        contact=channel.contact or UNSET,
         last_reply=last_reply,
         replied=thread.is_replied or UNSET,
         solved=count.solved or UNSET,

@@ -72,7 +72,7 @@ TAGS = (
         "/users/@me/relationships /users/@me/notes /users/@me/presences"),
     Tag("Report", "Reports to moderators, and appeals.",
         "/guilds/*/reports /guilds/*/members/*/reports /channels/*/messages/*/reports"
-        " /guilds/*/appeals /users/@me/cases"),
+        " /guilds/*/appeals /users/@me/cases /guilds/*/contact /channels/*/contact"),
     Tag("Retention", "Maximum ages for messages, files and the audit log.",
         "/guilds/*/retention /channels/*/retention"),
     Tag("Role", "Roles and effective permissions.",

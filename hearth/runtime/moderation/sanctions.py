@@ -53,6 +53,7 @@ ALWAYS_ALLOWED = frozenset(
         "delete_my_message_reaction",
         # Contacting moderators
         "appeal_ban",
+        "contact_moderators",
         "report_member",
         "report_message",
         "submit_join_request",

@@ -31,7 +31,8 @@ DECIDED = {
         action_guild_join_request decide_report decide_appeal create_moderator_note
         create_webhook update_webhook create_feed update_feed finish_bridge""",
     "read by staff only": """
-        submit_join_request claim_imported_author report_message report_member appeal_ban""",
+        submit_join_request claim_imported_author report_message report_member appeal_ban
+        contact_moderators""",
     "bots, webhooks and direct messages are exempt": """
         update_webhook_by_token execute_slack_compatible_webhook
         execute_github_compatible_webhook add_group_dm_user create_interaction_response""",

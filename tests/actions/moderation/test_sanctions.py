@@ -37,6 +37,7 @@ IN_PLACES = [
 
 FOR_OUTSIDERS = names("accept_invite appeal_ban delete_my_join_request submit_join_request")
 ALLOWED = FOR_OUTSIDERS | names("""
+    contact_moderators
     ack_guild ack_message ack_pins delete_ack delete_message delete_my_message_reaction
     join_listed_guild leave_guild leave_scheduled_event leave_thread report_member report_message
     request_call_connect request_channel_info request_channel_statuses request_guild_members

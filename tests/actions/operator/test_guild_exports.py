@@ -238,6 +238,26 @@ async def test_another_server_shows_the_same(
 
 
 @single_process
+async def test_requests_to_the_moderators_go_on_after_an_import(
+    app: AppHarness, move: ImportEnv, tmp_path: Path
+) -> None:
+    app.leader.settings.data = tmp_path
+    guild = await app.call("create_my_guild", ANN, {"name": "Kiln"})
+    at, channel_id = {"guild_id": int(guild["id"])}, int(guild["system_channel_id"])
+    role = await app.call("create_guild_role", ANN, {"permissions": 1 << 34}, **at)
+    await app.call("add_guild_member_role", ANN, user_id=ANN, role_id=int(role["id"]), **at)
+    settings = {"channel_id": str(channel_id), "role_id": role["id"]}
+    await app.call("put_contact_settings", ANN, settings, **at)
+    request = {"name": "Help", "content": "Please"}
+    thread = await app.call("contact_moderators", ANN, request, channel_id=channel_id)
+    await imported(move, Path((await run_admin(app, "export_guild", guild="Kiln"))["path"]))
+
+    call = partial(move.app.call, who=move.owner)
+    assert (await call("get_contact_settings", **at)).items() >= settings.items()
+    assert (await call("get_channel", channel_id=int(thread["id"])))["contact"]
+
+
+@single_process
 async def test_role_menus_wait_for_a_manager_after_an_import(
     app: AppHarness, move: ImportEnv, tmp_path: Path
 ) -> None:

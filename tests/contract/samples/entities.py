@@ -161,6 +161,8 @@ guild = Guild(
     greeting_channel_id=1002,
     greeting_sender_id=ANN,
     greeting_inherited=True,
+    contact_channel_id=1002,
+    contact_role_id=1003,
     auto_role=AutoRole(role_id=1003, author_id=ANN, used_role_ids=(1003,)),
     id=GUILD,
     name="Gärten 🌱",

@@ -21,6 +21,7 @@ thread = Channel(
     archived=True,
     locked=True,
     invitable=False,
+    contact=True,
     auto_archive_duration=60,
     archive_changed_ms=1_760_000_000_007,
     created_at_ms=1_760_000_000_006,

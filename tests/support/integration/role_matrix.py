@@ -226,6 +226,20 @@ async def a_channel(app: RoleMatrixEnv) -> dict[str, Any]:
     return {"channel_id": await app.channel()}
 
 
+async def contact_settings(app: RoleMatrixEnv) -> dict[str, Any]:
+    role = await app.do("POST", f"/guilds/{app.guild}/roles", permissions=str(P.MANAGE_THREADS))
+    return {"json": {"channel_id": await app.channel(), "role_id": role["id"]}}
+
+
+async def a_contact_channel(app: RoleMatrixEnv) -> dict[str, Any]:
+    settings = (await contact_settings(app))["json"]
+    helper = app.server.create_user(f"helper{next(_claimers)}")
+    app.server.join(app.guild, helper.name)
+    await app.do("PUT", f"/guilds/{app.guild}/members/{helper.id}/roles/{settings['role_id']}")
+    await app.do("PUT", f"/guilds/{app.guild}/contact", **settings)
+    return {"channel_id": settings["channel_id"]}
+
+
 async def a_kick(app: RoleMatrixEnv) -> dict[str, Any]:
     kicked = app.server.create_user(f"kicked{next(_claimers)}")
     app.server.join(app.guild, kicked.name)
@@ -1100,6 +1114,12 @@ REST: dict[str, Row] = {
     "update_guild_welcome_screen": Row(in_guild(200), P.MANAGE_GUILD, {"description": "Hi"}),
     "get_guild_new_member_welcome": Row(in_guild(204, 204)),
     "put_guild_new_member_welcome": Row(in_guild(200), P.MANAGE_GUILD, {}),
+    "get_contact_settings": Row(in_guild(200), P.MANAGE_GUILD, prepare=a_contact_channel),
+    "put_contact_settings": Row(in_guild(200), P.MANAGE_GUILD, prepare=contact_settings),
+    "delete_contact_settings": Row(in_guild(204), P.MANAGE_GUILD),
+    "contact_moderators": Row(
+        in_channel(201, 201) | NO_BOT, READ, {"name": "x", "content": "x"}, a_contact_channel
+    ),
     "get_guild_greeting": Row(in_guild(204), P.MANAGE_GUILD),
     "put_guild_greeting": Row(in_guild(200), P.MANAGE_GUILD, {"text": "Hi"}),
     "delete_guild_greeting": Row(in_guild(204), P.MANAGE_GUILD),

@@ -369,6 +369,17 @@ RECIPES |= {
     "pinned": after("message", "create_pin"),
     "scheduled": result("schedule_message", LATER),
     "thread": result("create_thread", NAMED | {"type": 11}),
+    "contact_role": after(
+        "thread_role",
+        "add_guild_member_role",
+        by="owner",
+        user_id="{member}",
+        role_id="{thread_role}",
+    ),
+    "thread_role": result("create_guild_role", {"permissions": str(1 << 34)}, by="owner"),
+    "contact_channel": after(
+        "channel", "put_contact_settings", {"channel_id": "{channel}", "role_id": "{contact_role}"}
+    ),
     "thread_member": after("member", "add_thread_member", channel_id="{thread}"),
     "forum": result("create_guild_channel", NAMED | {"type": 15, "available_tags": [NAMED]}),
     "tag": result("get_channel", pick="available_tags.0", channel_id="{forum}"),

@@ -53,7 +53,7 @@ OTHER_COLUMNS = {
             rules_channel_id default_message_notifications preferred_locale nsfw_level splash
             public_updates_channel_id safety_alerts_channel_id premium_progress_bar_enabled banner
             discovery_splash home_header raid_counts_from_ms greeting_text greeting_channel_id
-            greeting_sender_id
+            greeting_sender_id contact_channel_id contact_role_id
         """,
         "names an invite, which has its own row": "widget_code",
     },
@@ -71,7 +71,7 @@ OTHER_COLUMNS = {
             default_thread_rate_limit_per_user flags icon nicks available_tags default_reaction_id
             default_reaction_name default_sort_order default_forum_layout default_tag_setting
             archived auto_archive_duration archive_changed_ms created_at_ms name_words applied_tags
-            renamed_by renamed_in_public bridged_title_ms
+            renamed_by renamed_in_public bridged_title_ms contact
         """,
     },
     "members": {"has a step of its own": "roles", "decides no access": "joined_at_ms nick"},

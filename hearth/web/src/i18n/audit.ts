@@ -270,6 +270,8 @@ export const audit = texts("audit", {
     banner_hash: "Banner",
     splash_hash: "Invite background",
     system_channel_id: "Welcome channel",
+    contact_channel_id: "Channel for contacting the moderators",
+    contact_role_id: "Role that members contact",
     greeting_text: "Greeting",
     greeting_channel_id: "Greeting channel",
     greeting_sender_id: "Greeting sent as a DM from",

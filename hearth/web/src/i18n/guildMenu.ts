@@ -10,6 +10,7 @@ export const guildMenu = texts("guildMenu", {
   viewAs: "View as…",
   welcome: "Welcome",
   roles: "Choose roles",
+  contact: "Contact the moderators",
   settings: "Community settings",
   nickname: "Change nickname",
   leave: "Leave community",

@@ -5,6 +5,7 @@ import random
 from datetime import UTC, datetime, timedelta
 from typing import Any, NamedTuple
 
+from hearth.core.permissions import P
 from perf.support.harness import BenchmarkError
 from tests.demo.content import ANNOUNCEMENT, FORUM, SMALL_TALK, VOICE
 from tests.support.harness import Client, Server
@@ -155,6 +156,14 @@ class Filler:
         for reporter, message in zip(self.people("reports"), reversed(mentions), strict=False):
             report = {"category": "spam", "comment": ""}
             await self.call("POST", f"{messages}/{message}/reports", report, by=reporter)
+        role = await self.create(f"{self.guild}/roles", {"permissions": str(P.MANAGE_THREADS)})
+        await self.call("PUT", f"{self.guild}/members/{self.owner.id}/roles/{role}")
+        settings = {"channel_id": self.ids["channel"], "role_id": role}
+        await self.call("PUT", f"{self.guild}/contact", settings)
+        for member in self.people("reports"):
+            await self.call(
+                "POST", f"{self.channel}/contact", {"name": "Help"} | self.text(), by=member
+            )
         answers = [{"poll_media": {"text": text}} for text in ("Yes", "No")]
         question = {"question": {"text": "Tonight?"}, "answers": answers, "duration": 24}
         poll = await self.create(messages, {"poll": question})

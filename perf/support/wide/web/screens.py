@@ -101,6 +101,7 @@ SCREENS: dict[str, tuple[Step, ...]] = {
     "dialog reactors": (*MESSAGE_MENU, click("View reactions")),
     "dialog forward": (*MESSAGE_MENU, click("Forward")),
     "dialog report": (*MESSAGE_MENU, click("Report message")),
+    "dialog contact": (CHANNEL, press("header [aria-haspopup=menu]"), click("Contact the mod")),
     "dialog follow": (go("/channels/{guild}/{news}"), click("Follow")),
     "dialog deleteGuild": (
         CHANNEL,

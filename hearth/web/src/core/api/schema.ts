@@ -242,6 +242,12 @@ export type ConsoleProofForm = { password?: string | null; code?: string | null 
 
 export type ConsoleResponse = { value: unknown };
 
+export type ContactRequest = { name: string; content: string };
+
+export type ContactSettingsObject = { channel_id: string; role_id: string; problem: "channel_unusable" | "role_unknown" | "not_private" | "role_not_allowed" | "role_empty" | "members_not_allowed" | null };
+
+export type ContactSettingsPut = { channel_id: string | number; role_id: string | number };
+
 export type Container = { id?: number | null; components: Array<ActionRow | SectionComponent | TextDisplay | MediaGallery | FileDisplay | Separator | Collapsible>; accent_color?: number | null; spoiler?: boolean | null; type: 17 };
 
 export type ContentLimits = { message_length: number; emojis: number; stickers: number; sounds: number };
@@ -456,7 +462,7 @@ export type GuildFolder = { guild_ids: Array<string | number>; id?: number | nul
 
 export type GuildGreetingObject = { text: string; channel_id: string | null; sender_id: string | null; paused: "no_destination" | "sender_gone" | "sender_restricts_dms" | null };
 
-export type GuildObject = { id: string; name: string; owner_id: string; icon: string | null; description: string | null; afk_channel_id: string | null; afk_timeout: number; system_channel_id: string | null; system_channel_flags: number; rules_channel_id: string | null; verification_level: number; default_message_notifications: number; explicit_content_filter: number; preferred_locale: string; mfa_level: number; nsfw_level: number; nsfw: boolean; roles: Array<RoleObject>; emojis: Array<EmojiObject>; stickers: Array<StickerObject>; features: Array<string>; public_updates_channel_id: string | null; safety_alerts_channel_id: string | null; premium_progress_bar_enabled: boolean; splash: string | null; discovery_splash: string | null; banner: string | null; home_header: string | null; application_id: null; region: string; widget_enabled: boolean; widget_channel_id: string | null; max_presences: null; max_members: number; max_video_channel_users: number; max_stage_video_channel_users: number; vanity_url_code: string | null; premium_tier: number; premium_subscription_count: number; incidents_data: IncidentsObject | null; approximate_member_count?: number; approximate_presence_count?: number };
+export type GuildObject = { id: string; name: string; owner_id: string; icon: string | null; description: string | null; afk_channel_id: string | null; afk_timeout: number; system_channel_id: string | null; system_channel_flags: number; rules_channel_id: string | null; verification_level: number; default_message_notifications: number; explicit_content_filter: number; preferred_locale: string; mfa_level: number; nsfw_level: number; nsfw: boolean; roles: Array<RoleObject>; emojis: Array<EmojiObject>; stickers: Array<StickerObject>; features: Array<string>; public_updates_channel_id: string | null; safety_alerts_channel_id: string | null; premium_progress_bar_enabled: boolean; splash: string | null; discovery_splash: string | null; banner: string | null; home_header: string | null; application_id: null; region: string; widget_enabled: boolean; widget_channel_id: string | null; max_presences: null; max_members: number; max_video_channel_users: number; max_stage_video_channel_users: number; vanity_url_code: string | null; premium_tier: number; premium_subscription_count: number; incidents_data: IncidentsObject | null; approximate_member_count?: number; approximate_presence_count?: number; contact_channel_id?: string; contact_role_id?: string };
 
 export type GuildPatch = { name?: string; description?: string | null; region?: string | null; verification_level?: 0 | 1 | 2 | 3 | 4 | null; default_message_notifications?: 0 | 1 | null; explicit_content_filter?: 0 | 1 | 2 | null; preferred_locale?: "ar" | "bg" | "cs" | "da" | "de" | "el" | "en-GB" | "en-US" | "es-419" | "es-ES" | "fi" | "fr" | "he" | "hi" | "hr" | "hu" | "id" | "it" | "ja" | "ko" | "lt" | "nl" | "no" | "pl" | "pt-BR" | "ro" | "ru" | "sv-SE" | "th" | "tr" | "uk" | "vi" | "zh-CN" | "zh-TW" | null; afk_timeout?: 60 | 300 | 900 | 1800 | 3600 | null; afk_channel_id?: string | number | null; system_channel_id?: string | number | null; system_channel_flags?: string | number | null; rules_channel_id?: string | number | null; public_updates_channel_id?: string | number | null; safety_alerts_channel_id?: string | number | null; premium_progress_bar_enabled?: boolean | null; features?: Array<string | null> | null; owner_id?: string | number; icon?: string | null; splash?: string | null; banner?: string | null; discovery_splash?: string | null; home_header?: string | null; password?: string | null };
 
@@ -798,7 +804,7 @@ export type PollVoteForm = { answer_ids: Array<number> };
 
 export type PostAnswerObject = { message?: MessageObject; post?: ThreadObject };
 
-export type PostObject = { id: string; type: number; guild_id: string; parent_id: string; owner_id: string; name: string; flags: number; last_message_id: string | null; rate_limit_per_user: number; thread_metadata: ThreadMetadataObject; message_count: number; total_message_sent: number; member_count: number; last_pin_timestamp?: string; applied_tags?: Array<string>; member?: ThreadMemberObject; newly_created?: boolean; last_reply?: LastReplyObject; replied?: boolean; solved?: boolean; answer_id?: string; message: MessageObject };
+export type PostObject = { id: string; type: number; guild_id: string; parent_id: string; owner_id: string; name: string; flags: number; last_message_id: string | null; rate_limit_per_user: number; thread_metadata: ThreadMetadataObject; message_count: number; total_message_sent: number; member_count: number; last_pin_timestamp?: string; applied_tags?: Array<string>; member?: ThreadMemberObject; newly_created?: boolean; contact?: boolean; last_reply?: LastReplyObject; replied?: boolean; solved?: boolean; answer_id?: string; message: MessageObject };
 
 export type PreferencesObject = { keywords: Array<string>; delay_s: number; quiet_hours: Array<QuietHours>; time_zone: string; allowed_user_ids: Array<string>; show_text: boolean; mail: "hourly" | "daily" | "never"; automatic_time_zone: boolean };
 
@@ -1140,7 +1146,7 @@ export type ThreadMemberObject = { id: string; user_id: string; join_timestamp: 
 
 export type ThreadMetadataObject = { archived: boolean; auto_archive_duration: number; archive_timestamp: string; locked: boolean; create_timestamp: string; invitable?: boolean };
 
-export type ThreadObject = { id: string; type: number; guild_id: string; parent_id: string; owner_id: string; name: string; flags: number; last_message_id: string | null; rate_limit_per_user: number; thread_metadata: ThreadMetadataObject; message_count: number; total_message_sent: number; member_count: number; last_pin_timestamp?: string; applied_tags?: Array<string>; member?: ThreadMemberObject; newly_created?: boolean; last_reply?: LastReplyObject; replied?: boolean; solved?: boolean; answer_id?: string };
+export type ThreadObject = { id: string; type: number; guild_id: string; parent_id: string; owner_id: string; name: string; flags: number; last_message_id: string | null; rate_limit_per_user: number; thread_metadata: ThreadMetadataObject; message_count: number; total_message_sent: number; member_count: number; last_pin_timestamp?: string; applied_tags?: Array<string>; member?: ThreadMemberObject; newly_created?: boolean; contact?: boolean; last_reply?: LastReplyObject; replied?: boolean; solved?: boolean; answer_id?: string };
 
 export type ThreadOrPostBody = { name: string; auto_archive_duration?: 60 | 1440 | 4320 | 10080 | null; rate_limit_per_user?: number | null; type?: 10 | 11 | 12 | null; invitable?: boolean | null; message?: MessageCreateForm | null; applied_tags?: Array<string | number> | null };
 

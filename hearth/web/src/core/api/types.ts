@@ -96,6 +96,8 @@ export interface Channel extends ThreadFields, Omit<ChannelSettings, keyof Threa
   archive?: { apps: boolean; invite: boolean };
   /** Whether its messages also go to Discord. */
   bridged?: boolean;
+  /** Whether a private thread is its owner's request to the moderators. */
+  contact?: boolean;
   /** Present in a voice room. */
   temporary?: { lobby_id: Id; creator_id: Id | null; locked: boolean; guest_ids: Id[]; moderated_fields: string[] };
   /** IDs of the other people in a DM or group. */
@@ -227,6 +229,8 @@ export interface Guild extends GuildSettings {
   public_updates_channel_id?: Id | null;
   home_header?: string | null;
   safety_alerts_channel_id?: Id | null;
+  contact_channel_id?: Id;
+  contact_role_id?: Id;
   incidents_data?: { invites_disabled_until: string | null; dms_disabled_until: string | null; raid_detected_at?: string } | null;
   default_message_notifications: number;
 }

@@ -6,6 +6,7 @@ import { guildMenu } from "../../i18n/guildMenu.ts";
 import { shell } from "../../i18n/shell.ts";
 import { mayIn } from "../../store/guilds/channels.ts";
 import { notifications } from "../../store/notifications/notify.ts";
+import { contactChannel } from "../../store/threads/contact.ts";
 import { myId } from "../../store/users/session.ts";
 import { Menu, type MenuItem, type Spot } from "../../ui/Menu.tsx";
 import { attempt } from "../../ui/toast.tsx";
@@ -23,6 +24,8 @@ export function personalItems(guild: Guild): MenuItem[] {
   if (has(/ONBOARDING/)) personal.push({ text: guildMenu.roles, icon: "role", run: () => openDialog({ kind: "welcome", guildId: guild.id, step: "roles" }) });
   if (has(/^IMPORTED$/)) personal.push({ text: guildMenu.claim, fold: "phone", icon: "archive", run: () => openDialog({ kind: "claim", guildId: guild.id }) });
   if (mayIn(guild.id, "CHANGE_NICKNAME")) personal.push({ text: guildMenu.nickname, icon: "pencil", run: () => openDialog({ kind: "moderate", guildId: guild.id, userId: myId(), what: "rename" }) });
+  const channelId = contactChannel(guild)?.id;
+  if (channelId) personal.push({ text: guildMenu.contact, icon: "shield", run: () => openDialog({ kind: "contact", guildId: guild.id, channelId }) });
   return personal;
 }
 

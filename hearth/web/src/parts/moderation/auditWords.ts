@@ -285,7 +285,7 @@ function shown(key: string, given: unknown, guildId: Id): string | undefined {
   if (key === "feed_tag_id") return tagName(given as Id);
   if (key === "feed_user_id") return nameIn(guildId, given as Id);
   if (key === "emoji_id") return `:${guilds[guildId]?.emojis.find((one) => one.id === given)?.name ?? "?"}:`;
-  if (key === "auto_role_id") return roles[guildId]?.[String(given)]?.name ?? text.deleted;
+  if (key === "auto_role_id" || key === "contact_role_id") return roles[guildId]?.[String(given)]?.name ?? text.deleted;
   if (key === "owner_id" || key === "user_id" || key === "greeting_sender_id") return nameIn(guildId, String(given));
   if (key === "parent_id" || key.endsWith("channel_id")) {
     const channel = channels[String(given)];

@@ -33,6 +33,7 @@ import { NewPoll } from "../messages/polls/NewPoll.tsx";
 import { Voters } from "../messages/polls/Voters.tsx";
 import { Forward } from "../messages/copies/Forward.tsx";
 import { Follow } from "../messages/copies/Follow.tsx";
+import { ContactDialog } from "../moderation/contact/ContactDialog.tsx";
 import { ReportDialog } from "../moderation/reports/ReportDialog.tsx";
 import { Share } from "../messages/share/Share.tsx";
 import { NewChannel } from "../guilds/channels/NewChannel.tsx";
@@ -122,6 +123,7 @@ export default function Dialogs(): JSX.Element {
           {(asked) => <Arrival {...asked} onClose={() => dialog() === asked && closeDialog()} />}
         </Match>
         <Match when={of("requests")}>{(asked) => <MyRequests guildId={asked().guildId} onClose={closeDialog} />}</Match>
+        <Match when={of("contact")} keyed>{(asked) => <ContactDialog {...asked} onClose={closeDialog} />}</Match>
         <Match when={of("report")} keyed>
           {(asked) => <ReportDialog {...asked} onClose={closeDialog} />}
         </Match>

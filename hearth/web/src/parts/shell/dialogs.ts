@@ -40,6 +40,7 @@ export type Asked =
   | { kind: "follow"; channelId: Id }
   | { kind: "soundboard" }
   | { kind: "report"; guildId?: Id; userId: Id; message?: Message }
+  | { kind: "contact"; guildId: Id; channelId: Id }
   | { kind: "deleteGuild"; guildId: Id }
   | { kind: "keys" }
   | { kind: "scheduled" }

@@ -4,8 +4,9 @@ import { ChannelFlag, isArchived } from "../../core/threads/threads.ts";
 import type { Channel } from "../../core/api/types.ts";
 import { shell } from "../../i18n/shell.ts";
 import { threads as text } from "../../i18n/threads.ts";
-import { channelName } from "../../store/guilds/channels.ts";
+import { channelName, may } from "../../store/guilds/channels.ts";
 import { apply } from "../../store/index.ts";
+import { isAgeGated } from "../../store/moderation/ageGate.ts";
 import { place } from "../../store/shell/place.ts";
 import { myId } from "../../store/users/session.ts";
 import { publicOrigin } from "../../store/shell/origins.ts";
@@ -58,6 +59,8 @@ export function threadMenu(thread: Channel, at: Spot): MenuItem[] {
   if (thread.member) own.push(muteItem(at, guildId, channelId), { text: shell.notifications, icon: "bell", run: () => openDialog({ kind: "notify", guildId, channelId }) });
   if (mayAddPeople(thread)) own.push({ text: text.people.add, fold: "phone", icon: "userAdd", run: () => openDialog({ kind: "threadPeople", channelId }) });
   own.push({ text: text.copyLink, icon: "link", run: () => void copy(publicOrigin() + pathOf(thread)) });
+  const save = async () => (await import("../messages/transcript.ts")).saveTranscript(thread);
+  if (may(thread, "READ_MESSAGE_HISTORY") && !isAgeGated(channelId)) own.push({ text: text.transcript.save, fold: "phone", icon: "download", run: () => void attempt(save) });
 
   const managing: MenuItem[] = [];
   if (!archived && mayEdit(thread)) {

@@ -159,7 +159,9 @@ export const reducers: Reducers = {
   },
   GUILD_UPDATE(d: Guild & { roles?: Role[] }) {
     const { roles: _, ...rest } = d;
-    if (guilds[d.id]) setGuilds(d.id, (was) => ({ ...was, ...rest, joined_at: was.joined_at, member_count: was.member_count }));
+    // The server omits these fields once they are turned off.
+    const cleared = { contact_channel_id: undefined, contact_role_id: undefined };
+    if (guilds[d.id]) setGuilds(d.id, (was) => ({ ...was, ...cleared, ...rest, joined_at: was.joined_at, member_count: was.member_count }));
   },
   GUILD_DELETE(d: { id: Id; unavailable?: boolean; removal?: Removal; by_sso?: boolean }) {
     if (d.unavailable) return;

@@ -58,7 +58,7 @@ export const guildLabels = {
     raids: `title calm end raise admitAll removeAll banAll pauses invites(invitesQueue) resume open dms automatic limit(follow)
       channel(noChannel)`,
   },
-  reports: { cases: "categories reports.context reports.answer" },
+  reports: { cases: "categories reports.context reports.answer", contact: "list.title" },
   automod: {
     automod: "title add setUp ~does",
     "automod.triggers": "1.name 3.name 4.name 5.name 6.name",
@@ -80,6 +80,8 @@ export const guildLabels = {
     "roleMenus.auto": "change choose title role(off roleMenus.form.offered)",
     greetings: `title edit create preview save destination(community.defaults.hidden dm dmHint channelHint) message insert
       placeholders`,
+    guildMenu: "contact",
+    "contact.setup": "create change turnOff channel role",
     voiceRooms: "title setUp turnOff setUpTitle channel(newChannel inherits)",
     dialogs: "save name channel.category(channel.none channelSettings.hiddenCategory)",
     feeds: "title add resume remove.action",

@@ -25,7 +25,7 @@ export const CARDS_PER_STEP = 10;
 
 export const timeOf = (iso: string): string => stampWithin(Date.parse(iso), today());
 
-export function Queue<Kind extends keyof Queues>(props: { guildId: Id; kind: Kind; children: (one: Queues[Kind]) => JSX.Element }): JSX.Element {
+export function Queue<Kind extends keyof Queues>(props: { guildId: Id; kind: Kind; after?: JSX.Element; children: (one: Queues[Kind]) => JSX.Element }): JSX.Element {
   const words = text[props.kind];
   const [shown, setShown] = createEntrySignal<"open" | "decided">("queue.shown", "open");
   const [pages, setPages] = createSignal(1);
@@ -57,6 +57,7 @@ export function Queue<Kind extends keyof Queues>(props: { guildId: Id; kind: Kin
           <Button data-more onClick={() => setPages(pages() + 1)}>{text.queue.older}</Button>
         </div>
       </Show>
+      {props.after}
     </div>
   );
 }

@@ -9,6 +9,7 @@ import styles from "../../parts/moderation/reports/cases.module.css";
 import { Measures } from "../../parts/moderation/reports/Measures.tsx";
 import { withNames } from "../../parts/moderation/reports/quoted.ts";
 import { PersonName } from "../../parts/moderation/members/PersonName.tsx";
+import { OpenRequests } from "./OpenRequests.tsx";
 import { Decision, Outcome, Queue, State, timeOf } from "./Queue.tsx";
 import { Attachments } from "../../parts/messages/media/Attachments.tsx";
 import { channels, isAgeRestricted } from "../../store/guilds/channels.ts";
@@ -18,7 +19,7 @@ const text = cases.reports;
 
 export default function Reports(props: { guildId: Id }): JSX.Element {
   return (
-    <Queue guildId={props.guildId} kind="reports">
+    <Queue guildId={props.guildId} kind="reports" after={<OpenRequests guildId={props.guildId} />}>
       {(one) => (one.category === "automod_fault" ? <Fault one={one} /> : <Reported one={one} />)}
     </Queue>
   );

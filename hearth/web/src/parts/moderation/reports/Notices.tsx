@@ -14,6 +14,7 @@ import { myId } from "../../../store/users/session.ts";
 import { calm } from "../../../ui/loaded.ts";
 import { navigate } from "../../../ui/router.ts";
 import { openDialog } from "../../shell/dialogs.ts";
+import { ContactNotice } from "../contact/ContactNotice.tsx";
 import { NoticeBanner } from "../notices/NoticeBanner.tsx";
 import { Notice } from "./Notice.tsx";
 import { CALM_MS, watched, watchMyCases } from "./watched.ts";
@@ -56,6 +57,7 @@ export function CaseNotices(): JSX.Element {
     <>
       <NoticeBanner cases={mine()} />
       <Show when={news()}>{(said) => <Notice text={said()} action={text.read} onClick={() => navigate("/settings/cases")} />}</Show>
+      <ContactNotice />
       <Show when={guilds[place().guild ?? ""]?.id} keyed>
         {(guildId) => (
           <>

@@ -5,6 +5,7 @@ import { settings } from "../../../i18n/settings.ts";
 import { mayIn } from "../../../store/guilds/channels.ts";
 import styles from "../../settings/Settings.module.css";
 import { AutoRole } from "./AutoRole.tsx";
+import { Contact } from "./Contact.tsx";
 import { RoleMenus } from "./RoleMenus.tsx";
 import { Feeds } from "./Feeds.tsx";
 import { Greetings } from "./Greetings.tsx";
@@ -19,6 +20,7 @@ export default function Automations(props: { guildId: Id }): JSX.Element {
         <AutoRole guildId={props.guildId} />
       </Show>
       <Greetings guildId={props.guildId} />
+      <Contact guildId={props.guildId} />
       <VoiceRooms guildId={props.guildId} />
       <Feeds guildId={props.guildId} />
     </div>
