@@ -88,6 +88,7 @@ FIELD_SOURCES = {
         preview_guild_retention preview_channel_retention preview_server_retention
         set_guild_retention set_channel_retention set_server_retention""",
     "parts/threads/forum/Forum.tsx": "thread_search",
+    "parts/messages/answers/ChooseAnswer.tsx": "thread_search",
     "parts/users/SetStatus.tsx": "update_user_settings",
     "parts/webhooks/WebhookForm.tsx": "create_webhook update_webhook",
     "views/bots/applications/Commands.tsx": "update_application",

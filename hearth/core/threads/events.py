@@ -2,7 +2,14 @@
 
 from typing import Any
 
-from hearth.core.events.base import Event, EventContext, Intent, event, guild_id_of
+from hearth.core.events.base import (
+    USERS_ONLY_INTENT,
+    Event,
+    EventContext,
+    Intent,
+    event,
+    guild_id_of,
+)
 from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.members import member_object
 from hearth.core.threads.models import (
@@ -60,8 +67,14 @@ class ThreadUpdate(ThreadEvent):
     """A thread's settings changed, or it was archived or unarchived. Counters send no event."""
 
     unarchived: bool = False
-    users_only: bool = False
-    """Set if only a post's summary changed, which Discord's bots don't expect an event for."""
+
+    def data(self, context: EventContext) -> Any:
+        return render_thread(context, self.thread(context))
+
+
+@event("POST_SUMMARY_UPDATE", intent=USERS_ONLY_INTENT, to="channel")
+class PostSummaryUpdate(ThreadEvent):
+    """A forum post's `last_reply`, `replied` or `solved` changed, because messages or posts did."""
 
     def data(self, context: EventContext) -> Any:
         return render_thread(context, self.thread(context))

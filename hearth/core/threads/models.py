@@ -64,7 +64,7 @@ class ThreadCount(Struct, frozen=True, gc=False, kw_only=True):
 
     @property
     def summary(self) -> tuple[int, int, bool, bool]:
-        """What clients see of a post's summary."""
+        """The parts of a post's summary that clients see."""
         return self.last_reply_id, self.last_author_id, self.other_reply_id != 0, self.solved
 
 

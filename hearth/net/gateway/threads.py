@@ -155,8 +155,6 @@ class ThreadEventRouter:
         if thread is None:
             return
         viewers = [s for cohort in self._viewers(thread, snapshot, guild) for s in cohort.sessions]
-        if isinstance(event, ThreadUpdate) and event.users_only:
-            viewers = [session for session in viewers if session.is_user]
         joined = [session for session in viewers if session.user_id in thread.members]
         if isinstance(event, ThreadCreate):
             self._send([s for s in viewers if s.user_id not in thread.members], event, aggregate)

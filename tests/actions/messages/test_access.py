@@ -24,6 +24,7 @@ FORMS: Mapping[str, dict[str, Any]] = {
     "bulk_delete_messages": {"messages": ["1", "2"]},
     "move_messages": {"messages": ["1"], "channel_id": "1"},
     "create_attachments": {"files": [{"filename": "a", "file_size": 1}]},
+    "set_post_answer": {"message_id": "1"},
     "create_gif_upload": {"src": ""},
     "check_scheduled": {"channel_id": "1", "scheduled_at": "2100-01-01T00:00:00Z", "content": "x"},
     "post_scheduled": {

@@ -77,6 +77,7 @@ DECISIONS = {
         delete_channel_follower delete_stage_instance delete_guild_scheduled_event_exception
         delete_application_command delete_guild_application_command leave_guild leave_thread
         leave_voice leave_scheduled_event delete_thread_member delete_group_dm_user
+        delete_post_answer
     """,
     "It destroys nothing that anybody has made.": """
         discard_empty_thread clear_leader_search delete_alert list_deleted_guilds record_deletion

@@ -17,7 +17,8 @@ from hearth.core.serialization import timestamp
 from hearth.core.threads.models import ThreadCount
 from hearth.store.imports.archive import ImportArchive
 from hearth.store.imports.hearth_export import HearthExportSource
-from tests.support.actions.app import ANN, BOB, CAT, GUILD, AppHarness
+from tests.support.actions.account_deletion import operate
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
 from tests.support.actions.console import run_admin
 from tests.support.actions.crashes import restart
 from tests.support.actions.fake_source import EVE, NEWS, OLD, old_id
@@ -37,7 +38,7 @@ from tests.support.actions.undo import list_undoable, undo, wait_for_deletions
 assert move
 
 
-class Desk:
+class HelpForum:
     """A forum of questions. Bob has asked one, and cat has replied."""
 
     app: AppHarness
@@ -107,175 +108,189 @@ async def undo_newest(app: AppHarness) -> None:
 
 
 @pytest.fixture
-async def desk(app: AppHarness) -> Desk:
-    desk = Desk()
-    desk.app, desk.forum = app, await make_forum(app, questions=True)
-    desk.post = await desk.ask("Q")
-    desk.reply = await send_message(app, CAT, desk.post, "Like this")
+async def board(app: AppHarness) -> HelpForum:
+    board = HelpForum()
+    board.app, board.forum = app, await make_forum(app, questions=True)
+    board.post = await board.ask("Q")
+    board.reply = await send_message(app, CAT, board.post, "Like this")
     await app.run_job(unread.step)
     app.take_events()
-    return desk
+    return board
 
 
-async def test_the_asker_marks_and_unmarks_a_reply(app: AppHarness, desk: Desk) -> None:
-    assert desk.forum["questions"]
+async def test_the_asker_marks_and_unmarks_a_reply(app: AppHarness, board: HelpForum) -> None:
+    assert board.forum["questions"]
     for events in (["THREAD_UPDATE", "GUILD_AUDIT_LOG_ENTRY_CREATE"], []):  # A retry does nothing.
-        post = await desk.mark()
-        assert (post["solved"], post["answer_id"]) == (True, str(desk.reply))
+        post = await board.mark()
+        assert (post["solved"], post["answer_id"]) == (True, str(board.reply))
         assert app.take_events() == events
     log = await app.call("list_guild_audit_log_entries", ANN, guild_id=GUILD)
-    change = {"key": "answer_id", "new_value": str(desk.reply)}
+    change = {"key": "answer_id", "new_value": str(board.reply)}
     assert log["audit_log_entries"][0]["changes"] == [change]
     edit = {"content": "Better"}
-    await app.call("update_message", CAT, edit, channel_id=desk.post, message_id=desk.reply)
-    assert await desk.status() == "solved"
-    assert (await desk.answer())["message"]["content"] == "Better"
-    await app.call("delete_post_answer", BOB, channel_id=desk.post)
-    assert (await desk.status(), await desk.answer()) == ("open", {})
+    await app.call("update_message", CAT, edit, channel_id=board.post, message_id=board.reply)
+    assert await board.status() == "solved"
+    assert (await board.answer())["message"]["content"] == "Better"
+    await app.call("delete_post_answer", BOB, channel_id=board.post)
+    assert (await board.status(), await board.answer()) == ("open", {})
 
 
-async def test_only_the_asker_and_moderators_mark(app: AppHarness, desk: Desk) -> None:
-    await desk.refuses(errors.MISSING_PERMISSIONS, CAT)
+async def test_only_the_asker_and_moderators_mark(app: AppHarness, board: HelpForum) -> None:
+    await board.refuses(errors.MISSING_PERMISSIONS, CAT)
     await app.expect_error(
-        errors.MISSING_PERMISSIONS, "delete_post_answer", CAT, channel_id=desk.post
+        errors.MISSING_PERMISSIONS, "delete_post_answer", CAT, channel_id=board.post
     )
     for bits in (P.SEND_MESSAGES_IN_THREADS, P.READ_MESSAGE_HISTORY):
-        await desk.deny(BOB, bits)
-        await desk.refuses(errors.MISSING_PERMISSIONS)
-    await app.expect_error(errors.MISSING_PERMISSIONS, "get_post_answer", BOB, channel_id=desk.post)
-    await desk.deny(BOB, 0)
-    await edit_thread(app, ANN, desk.post, locked=True)
-    await desk.refuses(errors.THREAD_LOCKED)
+        await board.deny(BOB, bits)
+        await board.refuses(errors.MISSING_PERMISSIONS)
+    await app.expect_error(
+        errors.MISSING_PERMISSIONS, "get_post_answer", BOB, channel_id=board.post
+    )
+    await board.deny(BOB, 0)
+    await edit_thread(app, ANN, board.post, locked=True)
+    await board.refuses(errors.THREAD_LOCKED)
     await let_cat_moderate(app)
-    assert (await desk.mark(CAT))["solved"]
+    assert (await board.mark(CAT))["solved"]
 
 
-async def test_a_timed_out_asker_marks_nothing(app: AppHarness, desk: Desk) -> None:
+async def test_a_timed_out_asker_marks_nothing(app: AppHarness, board: HelpForum) -> None:
     until = {"communication_disabled_until": timestamp(app.leader.wall_ms() + 600_000)}
     await app.call("update_guild_member", ANN, until, guild_id=GUILD, user_id=BOB)
     with pytest.raises(errors.ApiError) as caught:
-        await desk.mark()
-    assert (caught.value.error.status, await desk.status()) == (403, "open")
+        await board.mark()
+    assert (caught.value.error.status, await board.status()) == (403, "open")
 
 
-async def test_an_answer_is_a_reply_or_a_post(app: AppHarness, desk: Desk) -> None:
-    other, thread = await desk.ask("Other"), await start_thread(app)
+async def test_an_answer_is_a_reply_or_a_post(app: AppHarness, board: HelpForum) -> None:
+    other, thread = await board.ask("Other"), await start_thread(app)
     elsewhere = await send_message(app, CAT, other)
-    await app.call("set_post_answer", BOB, {"post_id": desk.post}, channel_id=other)
-    await desk.refuses(errors.INVALID_FORM, message_id=desk.post)
-    await desk.refuses(errors.UNKNOWN_MESSAGE, message_id=elsewhere)
-    await desk.refuses(errors.INVALID_FORM, post_id=desk.post)
-    await desk.refuses(errors.INVALID_FORM, post_id=other)
-    await desk.refuses(errors.UNKNOWN_CHANNEL, post_id=thread)
-    await desk.refuses(errors.INVALID_FORM, message_id=desk.reply, post_id=other)
+    await app.call("set_post_answer", BOB, {"post_id": board.post}, channel_id=other)
+    await board.refuses(errors.INVALID_FORM, message_id=board.post)
+    await board.refuses(errors.UNKNOWN_MESSAGE, message_id=elsewhere)
+    await board.refuses(errors.INVALID_FORM, post_id=board.post)
+    await board.refuses(errors.INVALID_FORM, post_id=other)
+    await board.refuses(errors.UNKNOWN_CHANNEL, post_id=thread)
+    await board.refuses(errors.INVALID_FORM, message_id=board.reply, post_id=other)
     await app.expect_error(errors.WRONG_CHANNEL_TYPE, "get_post_answer", BOB, channel_id=thread)
-    await patch(app, desk.forum, questions=False)
-    await desk.refuses(errors.WRONG_CHANNEL_TYPE)
+    await patch(app, board.forum, questions=False)
+    await board.refuses(errors.WRONG_CHANNEL_TYPE)
 
 
-@pytest.mark.parametrize("way", ["author", "moderator", "ban"])
-async def test_a_deleted_answer_opens_the_post(app: AppHarness, desk: Desk, way: str) -> None:
-    await archive_and_evict(app, desk.post)
-    assert (await desk.mark())["thread_metadata"]["archived"]
+@pytest.mark.parametrize("way", ["author", "moderator", "ban", "move"])
+async def test_a_deleted_answer_opens_the_post(app: AppHarness, board: HelpForum, way: str) -> None:
+    await archive_and_evict(app, board.post)
+    assert (await board.mark())["thread_metadata"]["archived"]
     app.take_events()
     if way == "ban":
         body = {"delete_message_seconds": 3600}
         await app.call("ban_user_from_guild", ANN, body, guild_id=GUILD, user_id=CAT)
         await wait_for_deletions(app)
+    elif way == "move":
+        body = {"channel_id": TEXT, "messages": [board.reply]}
+        await app.call("move_messages", ANN, body, channel_id=board.post)
     else:
-        await desk.delete(desk.reply, CAT if way == "author" else ANN)
-    assert (await desk.status(), await desk.answer(BOB)) == ("unanswered", {})
-    assert "THREAD_UPDATE" in app.take_events()
+        await board.delete(board.reply, CAT if way == "author" else ANN)
+    assert (await board.status(), await board.answer(BOB)) == ("unanswered", {})
+    assert "POST_SUMMARY_UPDATE" in app.take_events()
     if way != "author":
         await undo_newest(app)
-        assert await desk.status() == "solved"
+        assert await board.status() == "solved"
 
 
-async def test_an_expired_answer_opens_the_post(app: AppHarness, desk: Desk) -> None:
-    await desk.mark()
-    await set_rule(app, int(desk.forum["id"]), message_days=1)
+async def test_an_erased_answer_opens_the_post(app: AppHarness, board: HelpForum) -> None:
+    await board.mark()
+    await operate(app, "delete_user", "cat", purge=True)
+    await restart(app)
+    assert await board.status() == "unanswered"
+
+
+async def test_an_expired_answer_opens_the_post(app: AppHarness, board: HelpForum) -> None:
+    await board.mark()
+    await set_rule(app, int(board.forum["id"]), message_days=1)
     await run_for(app, 3)
-    assert await desk.status() == "unanswered"
+    assert await board.status() == "unanswered"
 
 
 @pytest.mark.parametrize("bits", [P.VIEW_CHANNEL, P.READ_MESSAGE_HISTORY])
-async def test_a_hidden_post_leaks_nothing(app: AppHarness, desk: Desk, bits: int) -> None:
+async def test_a_hidden_post_leaks_nothing(app: AppHarness, board: HelpForum, bits: int) -> None:
     staff = await make_forum(app)
-    secret = await desk.ask("Secret", forum=staff)
-    await desk.deny(BOB, bits, staff)
-    await desk.refuses(errors.UNKNOWN_CHANNEL, post_id=secret)
-    assert str(secret) not in str(await desk.mark(ANN, post_id=secret))
-    assert (await desk.answer(CAT))["post"]["name"] == "Secret"
-    assert (await desk.status(), await desk.answer(BOB)) == ("solved", {})
+    secret = await board.ask("Secret", forum=staff)
+    await board.deny(BOB, bits, staff)
+    await board.refuses(errors.UNKNOWN_CHANNEL, post_id=secret)
+    assert str(secret) not in str(await board.mark(ANN, post_id=secret))
+    assert (await board.answer(CAT))["post"]["name"] == "Secret"
+    assert (await board.status(), await board.answer(BOB)) == ("solved", {})
 
 
 @pytest.mark.parametrize("gone", ["post", "archived post", "forum"])
-async def test_a_deleted_post_solves_nothing(app: AppHarness, desk: Desk, gone: str) -> None:
+async def test_a_deleted_post_solves_nothing(app: AppHarness, board: HelpForum, gone: str) -> None:
     faq = await make_forum(app)
-    other = await desk.ask("Other", forum=faq)
+    other = await board.ask("Other", forum=faq)
     if gone == "archived post":
         await archive_and_evict(app, other)
-    await desk.mark(post_id=other)
+    await board.mark(post_id=other)
     await app.call("delete_channel", ANN, channel_id=int(faq["id"]) if gone == "forum" else other)
     await restart(app)
-    assert (await desk.status(), await desk.answer()) == ("open", {})
+    assert (await board.status(), await board.answer()) == ("open", {})
     await undo_newest(app)
     await restart(app)
-    assert await desk.status() == "solved"
+    assert await board.status() == "solved"
 
 
 async def test_a_bump_is_no_reply(
-    app: AppHarness, desk: Desk, monkeypatch: pytest.MonkeyPatch
+    app: AppHarness, board: HelpForum, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(post_summaries, "_PAGE_SIZE", 2)
-    bumps = [await send_message(app, BOB, desk.post) for _ in range(4)]
-    await app.call("create_pin", ANN, channel_id=desk.post, message_id=bumps[0])  # Posts a notice.
-    assert await desk.status() == "open"
-    await desk.delete(bumps[3])
-    assert await desk.status() == "open"
-    await desk.delete(desk.reply)
-    assert await desk.status() == "unanswered"
-    (card,) = (await desk.search())["threads"]
+    bumps = [await send_message(app, BOB, board.post) for _ in range(4)]
+    await app.call("create_pin", ANN, channel_id=board.post, message_id=bumps[0])  # Posts a notice.
+    assert await board.status() == "open"
+    await board.delete(bumps[3])
+    assert await board.status() == "open"
+    await board.delete(board.reply)
+    assert await board.status() == "unanswered"
+    (card,) = (await board.search())["threads"]
     assert card["last_reply"] == {"id": str(bumps[2]), "author_id": str(BOB)}
-    await send_message(app, ANN, desk.post)
-    assert [user["username"] for user in (await desk.search())["users"]] == ["ann", "bob"]
+    await send_message(app, ANN, board.post)
+    assert [user["username"] for user in (await board.search())["users"]] == ["ann", "bob"]
 
 
-async def test_posts_from_before_the_upgrade_get_a_summary(app: AppHarness, desk: Desk) -> None:
-    await desk.delete(desk.reply)
-    bump = await send_message(app, BOB, desk.post)
+async def test_posts_from_before_the_upgrade_get_a_summary(
+    app: AppHarness, board: HelpForum
+) -> None:
+    await board.delete(board.reply)
+    bump = await send_message(app, BOB, board.post)
     await app.run_job(unread.step)
-    await archive_and_evict(app, desk.post)
-    old = ThreadCount(thread_id=desk.post, starter_id=desk.post, messages=1, sent=2, last_id=bump)
+    await archive_and_evict(app, board.post)
+    old = ThreadCount(thread_id=board.post, starter_id=board.post, messages=1, sent=2, last_id=bump)
     await app.leader.write([old])
     await app.run_job(maintain_threads)
-    assert await desk.status() == "unanswered"
+    assert await board.status() == "unanswered"
     assert await app.leader.metadata.unsummarized_posts(0, 10) == []
 
 
-async def test_search_covers_titles_and_messages(app: AppHarness, desk: Desk) -> None:
-    await desk.ask("Crash", "The codec can't decode 这个目录")
-    await desk.ask("Codec list")
-    await desk.ask("Elsewhere", "codec", await make_forum(app))
-    reply = await send_message(app, CAT, desk.post, "Change the codec")
-    await desk.mark()
-    await archive_and_evict(app, desk.post)
+async def test_search_covers_titles_and_messages(app: AppHarness, board: HelpForum) -> None:
+    await board.ask("Crash", "The codec can't decode 这个目录")
+    await board.ask("Codec list")
+    await board.ask("Elsewhere", "codec", await make_forum(app))
+    reply = await send_message(app, CAT, board.post, "Change the codec")
+    await board.mark()
+    await archive_and_evict(app, board.post)
     await search.catch_up(app.leader)
-    assert await desk.names(text="codec") == ["Q", "Codec list", "Crash"]
-    assert await desk.names(text="目录") == ["Crash"]
-    assert await desk.names(name="codec") == ["Codec list"]
-    found = await desk.search(text="codec", status="solved")
+    assert await board.names(text="codec") == ["Q", "Codec list", "Crash"]
+    assert await board.names(text="目录") == ["Crash"]
+    assert await board.names(name="codec") == ["Codec list"]
+    found = await board.search(text="codec", status="solved")
     assert [message["id"] for message in found["matching_messages"]] == [str(reply)]
-    forum_id, query = int(desk.forum["id"]), {"text": "decode"}
+    forum_id, query = int(board.forum["id"]), {"text": "decode"}
     app.principals[CAT] = Principal(kind="bot", user_id=CAT)  # It lacks the content intent.
     found = await app.call("thread_search", CAT, query=query, channel_id=forum_id)
     assert found["threads"] == []
 
 
-async def test_similar_posts_come_by_rank(desk: Desk) -> None:
+async def test_similar_posts_come_by_rank(board: HelpForum) -> None:
     for name in ("How do I add a table of contents?", "Wide tables", "How do I log in?"):
-        await desk.ask(name)
-    ranked = await desk.names(similar_to="table of contents missing")
+        await board.ask(name)
+    ranked = await board.names(similar_to="table of contents missing")
     assert ranked == ["How do I add a table of contents?", "Wide tables"]
 
 

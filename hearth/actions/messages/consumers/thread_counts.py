@@ -14,7 +14,7 @@ from msgspec.structs import replace
 from hearth.actions.messages.consumers.journal import message_keys
 from hearth.actions.messages.consumers.post_summaries import summarize_posts
 from hearth.core.messages.log import ADDITIONS, EntryKind, JournalRow
-from hearth.core.threads.events import ThreadUpdate
+from hearth.core.threads.events import PostSummaryUpdate
 from hearth.core.threads.models import ThreadCount
 from hearth.runtime.runtime import Runtime
 
@@ -85,5 +85,5 @@ async def publish(runtime: Runtime, changes: list[CountChange]) -> None:
         )
         if (snapshot := aggregate.snapshot) is not None:
             ids = [old.thread_id for old in outdated if snapshot.thread(old.thread_id)]
-            events = [ThreadUpdate(id, users_only=True) for id in ids]
+            events = [PostSummaryUpdate(id) for id in ids]
             runtime.publish(aggregate, [new for _, new in changed], events=events)

@@ -73,6 +73,11 @@ export const channelRows: Table = {
       sets(thread(M3, { parent_id: FORUM, newly_created: true }), () => [channels[M3]?.parent_id, channels[FORUM]?.last_message_id], [FORUM, M3]);
     },
     THREAD_UPDATE: ({ sets }) => sets(thread(THREAD, { name: "Tea" }), () => [channels[THREAD]?.name, hasJoined(THREAD)()], ["Tea", true]),
+    POST_SUMMARY_UPDATE({ sets, keeps }) {
+      receive("THREAD_UPDATE", thread(THREAD, { solved: true }));
+      sets(thread(THREAD, { replied: true }), () => [channels[THREAD]?.solved, channels[THREAD]?.replied], [undefined, true]);
+      keeps(thread(NEW), ids);
+    },
     THREAD_DELETE: ({ sets }) => sets({ id: THREAD }, ids, [TEXT, VOICE, FORUM, GROUP, OTHER_TEXT]),
     THREAD_LIST_SYNC: ({ sets }) => sets({ threads: [thread(NEW), thread("31")], members: [{ id: NEW }] }, ids, [...ids(), NEW]),
     THREAD_MEMBER_UPDATE({ sets }) {

@@ -17,3 +17,9 @@ test("newcomers never arrive in a private channel", () => {
   expect(form.channels.find((one) => one.id === form.system_channel_id)?.name).toBe("news");
   expect(starterForm({ channels: channels.slice(0, 1), roles: [] }, categories).system_channel_id).toBeUndefined();
 });
+
+test("a help forum takes questions, and is no entrance", () => {
+  const form = starterForm({ channels: [{ name: "help", kind: "questions" }], roles: [] }, categories);
+  expect(form.channels[1]).toMatchObject({ name: "help", type: 15, questions: true });
+  expect(form.system_channel_id).toBeUndefined();
+});

@@ -2,8 +2,8 @@
 import { P, type Permission } from "./permissions.ts";
 import { ChannelType } from "../api/types.ts";
 
-/** Only moderators and administrators post in a "readOnly" channel, and only they see a "staff" channel. */
-export const CHANNEL_KINDS = ["text", "readOnly", "staff", "voice"] as const;
+/** Only moderators and administrators post in a "readOnly" channel, and only they see a "staff" channel. "questions" is a forum. */
+export const CHANNEL_KINDS = ["text", "readOnly", "staff", "questions", "voice"] as const;
 /** The strongest comes first. A "label" has a colour and no permissions. */
 export const ROLE_KINDS = ["admin", "moderator", "label"] as const;
 
@@ -60,12 +60,13 @@ export function starterForm(starter: Starter, categories: { texts: string; voice
     { id: EVERYONE, type: 0, allow: "0", deny: what },
     ...ranked.filter((one) => one.kind === "moderator").map(({ id }) => ({ id, type: 0, allow: what, deny: "0" })),
   ];
-  const rules = { text: [], voice: [], readOnly: onlyStaff(POSTING), staff: onlyStaff(bits("VIEW_CHANNEL")) };
+  const rules = { text: [], questions: [], voice: [], readOnly: onlyStaff(POSTING), staff: onlyStaff(bits("VIEW_CHANNEL")) };
   const named = channelsOf(starter);
   const idOf = (one: StarterChannel) => String(10 + named.indexOf(one));
+  const forumFields = (one: StarterChannel) => (one.kind === "questions" ? { type: ChannelType.FORUM, questions: true } : {});
   const category = (id: string, name: string, type: number, inside: StarterChannel[]) =>
     inside.length
-      ? [{ id, name, type: ChannelType.CATEGORY }, ...inside.map((one) => ({ id: idOf(one), name: one.name, type, parent_id: id, permission_overwrites: rules[one.kind] }))]
+      ? [{ id, name, type: ChannelType.CATEGORY }, ...inside.map((one) => ({ id: idOf(one), name: one.name, type, parent_id: id, permission_overwrites: rules[one.kind], ...forumFields(one) }))]
       : [];
   const entrance = entranceOf(named);
   return {

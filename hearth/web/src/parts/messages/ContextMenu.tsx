@@ -15,6 +15,7 @@ import { commandHooks } from "../bots/commands/hooks.ts";
 import { openDialog } from "../shell/dialogs.ts";
 import { copyIdItem } from "../shell/copyId.ts";
 import { joinSections } from "../shell/sections.ts";
+import { messageAnswerItems } from "./answers/menu.ts";
 import { copyWire } from "./editor/clipboard.ts";
 import { albumItems, imageItems } from "./media/imageItems.ts";
 import { MenuQuote } from "./MenuQuote.tsx";
@@ -50,6 +51,7 @@ export function menuOf(message: Message, of: Channel, row: Element, pressed?: El
     [
       ...(can.quick ? quickReactionItems(message, of, can.quick, () => can.react?.(row)) : []),
       can.reply && { text: words.reply, icon: "reply", run: can.reply },
+      ...messageAnswerItems(message, of),
       can.edit && { text: words.edit, icon: "pencil", run: can.edit },
       can.edit &&
         message.attachments.length > 0 && {

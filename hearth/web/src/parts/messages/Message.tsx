@@ -22,6 +22,7 @@ import { reachedByKey } from "../../ui/reached.ts";
 import { Used } from "../bots/answers/Marks.tsx";
 import { openDialog } from "../shell/dialogs.ts";
 import { AuthorFace, originOf } from "../users/Face.tsx";
+import { AnswerMark } from "./answers/AnswerMark.tsx";
 import styles from "./Message.module.css";
 import { MessageBody } from "./MessageBody.tsx";
 import { isWrittenByPerson, runKey } from "./messageMenu.ts";
@@ -122,6 +123,7 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
       {words.asker}
     </abbr>
   );
+  const answerMark = untrack(() => isPost(props.channel)) && <AnswerMark id={id} post={props.channel} onJump={props.onJump} />;
   const silentMark = Boolean(untrack(message).flags & MessageFlag.SILENT) && (
     <span class={styles.silent} role="img" aria-label={markup.silent} title={markup.silent}>
       <Icon name="bellOff" size={14} />
@@ -206,6 +208,7 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
         {silentMark}
       </div>
       <MessageBody id={id} elementId={`b${labelId}`} message={message()} channel={props.channel} name={name()} />
+      {answerMark}
       {selecting() ? (
         <Suspense>
           <SelectBox message={message()} labelledBy={`w${labelId} b${labelId}`} />

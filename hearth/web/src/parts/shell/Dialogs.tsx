@@ -14,6 +14,7 @@ import { OldMessages } from "../imports/OldMessages.tsx";
 import { EditAttachments } from "../messages/media/EditAttachments.tsx";
 import { Scheduled } from "../messages/scheduled/Scheduled.tsx";
 import { NewThread } from "../threads/NewThread.tsx";
+import { ChooseAnswer } from "../messages/answers/ChooseAnswer.tsx";
 import { EditThread } from "../threads/EditThread.tsx";
 import { ThreadPeople } from "../threads/ThreadPeople.tsx";
 import { Events } from "../community/events/Events.tsx";
@@ -87,6 +88,7 @@ export default function Dialogs(): JSX.Element {
         <Match when={of("attachments")} keyed>{(asked) => <EditAttachments {...asked} onClose={closeDialog} />}</Match>
         <Match when={of("stage")}>{(asked) => <StageTopic channelId={asked().channelId} onClose={closeDialog} />}</Match>
         <Match when={channels[of("thread")?.channelId ?? ""]}>{(channel) => <NewThread channel={channel()} message={of("thread")?.message} onClose={closeDialog} />}</Match>
+        <Match when={channels[of("chooseAnswer")?.channelId ?? ""]}>{(post) => <ChooseAnswer post={post()} onClose={closeDialog} />}</Match>
         <Match when={channels[of("editThread")?.channelId ?? ""]}>{(thread) => <EditThread thread={thread()} onClose={closeDialog} />}</Match>
         <Match when={channels[of("threadPeople")?.channelId ?? ""]}>{(thread) => <ThreadPeople thread={thread()} onClose={closeDialog} />}</Match>
         <Match when={of("events")} keyed>

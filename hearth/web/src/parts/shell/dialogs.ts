@@ -23,6 +23,7 @@ export type Asked =
   | { kind: "stage"; channelId: Id }
   | { kind: "thread"; channelId: Id; message?: Message }
   | { kind: "editThread"; channelId: Id }
+  | { kind: "chooseAnswer"; channelId: Id }
   | { kind: "threadPeople"; channelId: Id }
   | { kind: "events"; guildId: Id; eventId?: Id; create?: boolean }
   | { kind: "dm" }

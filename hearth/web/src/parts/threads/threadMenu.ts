@@ -18,6 +18,7 @@ import { undoOffer } from "../../i18n/undoOffer.ts";
 import { sayWithUndo } from "../../ui/undoOffer.tsx";
 import { confirm, openDialog } from "../shell/dialogs.ts";
 import { copyIdItem } from "../shell/copyId.ts";
+import { postAnswerItems } from "../messages/answers/menu.ts";
 import { muteItem } from "../notifications/muting.ts";
 import { readChannels } from "../notifications/reading.ts";
 import { isLocked, isPinned, isPost, isSecret, mayAddPeople, mayEdit, mayReopen, moderates, pathOf, wordsFor } from "./rights.ts";
@@ -62,7 +63,7 @@ export function threadMenu(thread: Channel, at: Spot): MenuItem[] {
   const save = async () => (await import("../messages/transcript.ts")).saveTranscript(thread);
   if (may(thread, "READ_MESSAGE_HISTORY") && !isAgeGated(channelId)) own.push({ text: text.transcript.save, fold: "phone", icon: "download", run: () => void attempt(save) });
 
-  const managing: MenuItem[] = [];
+  const managing = postAnswerItems(thread);
   if (!archived && mayEdit(thread)) {
     managing.push({ text: words.edit, icon: "pencil", run: () => openDialog({ kind: "editThread", channelId }) });
     managing.push({ text: words.archive, fold: "phone", icon: "archive", run: () => change(thread, { archived: true }) });

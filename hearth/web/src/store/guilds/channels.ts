@@ -403,6 +403,9 @@ export const reducers: Reducers = {
     if (!channels[d.id] || isArchived(channels[d.id]) !== isArchived(d)) checkForum(d);
     noteThreads([d]);
   },
+  POST_SUMMARY_UPDATE({ id, last_reply, replied, solved, answer_id }: Channel) {
+    if (channels[id]) setChannels(id, { last_reply, replied, solved, answer_id });
+  },
   THREAD_LIST_SYNC(d: { threads: Channel[]; members: ThreadMember[] }) {
     for (const { id } of d.threads) removedThreads.delete(id);
     const members = new Map(d.members.map((one) => [one.id, one]));

@@ -6,13 +6,15 @@ import { Avatar } from "../../../ui/Avatar.tsx";
 import { Icon } from "../../../ui/Icon.tsx";
 import styles from "./Starter.module.css";
 
+const ICONS = { text: "hash", readOnly: "hash", staff: "lock", questions: "forum", voice: "volume" } as const;
+
 export function Preview(props: { name: string; icon: string | null; starter: Starter }): JSX.Element {
   const category = (title: string, voice: boolean) => {
     const all = channelsOf(props.starter);
     const inside = all.filter((one) => (one.kind === "voice") === voice);
     const line = (one: StarterChannel) => (
       <li data-open={one === entranceOf(all) || undefined}>
-        <Icon name={voice ? "volume" : one.kind === "staff" ? "lock" : "hash"} size={18} />
+        <Icon name={ICONS[one.kind]} size={18} />
         <span class="cut grow">{one.name}</span>
         {(one.kind === "staff" || one.kind === "readOnly") && <small>{text.channelKinds[one.kind]}</small>}
       </li>

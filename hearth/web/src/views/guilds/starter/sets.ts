@@ -1,4 +1,4 @@
-// The starter sets: channels and roles for four kinds of community.
+// The starter sets: channels and roles for several kinds of community.
 import type { Named, Starter, StarterChannel, StarterRole } from "../../../core/guilds/starter.ts";
 import { welcome } from "../../../i18n/starter.ts";
 
@@ -14,6 +14,10 @@ const SETS: Record<SetName, [channels: { [name in Name]?: StarterChannel["kind"]
   team: [
     { general: "text", news: "readOnly", events: "text", questions: "text", boardRoom: "staff", meeting: "voice" },
     { admin: "admin", board: "moderator", member: "label" },
+  ],
+  project: [
+    { general: "text", news: "readOnly", help: "questions", development: "text", maintainers: "staff", meeting: "voice" },
+    { admin: "admin", maintainer: "moderator", contributor: "label" },
   ],
   plain: [{ general: "text", voice: "voice" }, {}],
 };
