@@ -14,7 +14,7 @@ PATHS = {
     "directory": "/archive",
     "channel": "/archive/{forum}",
     "feed": "/archive/{forum}/feed.xml",
-    "search": "/archive/{forum}/search?q=the",
+    "search": "/archive/{forum}/search",
     "app link": "/archive/channels/{guild}/{public_post}/{public_reply}",
     "post": "/archive/{forum}/{public_post}",
     "file": "/archive/{forum}/{public_post}/files/{public_reply}/{public_file}/a.png",
@@ -23,9 +23,15 @@ PATHS = {
 }
 """A path for each of the archive's `ROUTES`."""
 
+VARIANTS = {
+    "channel with a tag": "/archive/{forum}?tag={tag}",
+    "search for a common word": "/archive/{forum}/search?q=the",
+    "app page with a preview": "/channels/{guild}/{public_post}/{public_reply}",
+}
+
 
 def list_archive_cases() -> Iterator[Case]:
-    for route, path in PATHS.items():
+    for route, path in (PATHS | VARIANTS).items():
         yield Case(route, partial(_prepare, path))
 
 

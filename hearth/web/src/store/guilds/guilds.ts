@@ -58,6 +58,8 @@ function shown(d: Whole): Guild {
     home_header: d.home_header,
     safety_alerts_channel_id: d.safety_alerts_channel_id,
     incidents_data: d.incidents_data,
+    contact_channel_id: d.contact_channel_id,
+    contact_role_id: d.contact_role_id,
     default_message_notifications: d.default_message_notifications ?? 0,
   };
 }

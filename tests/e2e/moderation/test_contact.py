@@ -1,0 +1,40 @@
+"""A member contacts the moderators, and one who gets the role later saves the conversation."""
+
+from pathlib import Path
+
+from playwright.async_api import expect
+
+from hearth.core.permissions import P
+from tests.support.e2e.browser import WebUser
+
+
+async def test_a_request_reaches_a_new_moderator(server, browser, clients):
+    api = clients("ann")
+    guild = (await api.get("/users/@me/guilds")).body[0]["id"]
+    channel = (await api.post(f"/guilds/{guild}/channels", {"name": "desk"})).body["id"]
+    role = await api.post(f"/guilds/{guild}/roles", {"permissions": str(P.MANAGE_THREADS)})
+    role_id, home = role.body["id"], f"/channels/{guild}/{channel}"
+
+    async def give_role(name):
+        user_id = (await clients(name).get("/users/@me")).body["id"]
+        await api.put(f"/guilds/{guild}/members/{user_id}/roles/{role_id}")
+
+    await give_role("ann")
+    await api.put(f"/guilds/{guild}/contact", {"channel_id": channel, "role_id": role_id})
+    ann = await WebUser.open(browser, server, "ann", path=home)
+    bob = await WebUser.open(browser, server, "bob", path=home)
+    await ann.page.locator("header [aria-haspopup=menu]").first.click()
+    await ann.page.get_by_role("menuitem", name="Contact the moderators").click()
+    await ann.page.get_by_label("Subject").fill("A question")
+    await ann.page.get_by_role("dialog").get_by_label("Message").fill("Is this private?")
+    await ann.page.get_by_role("dialog").get_by_role("button", name="Send").click()
+    await expect(ann.page.locator("[data-timeline]")).to_contain_text("Is this private?")
+    await expect(bob.page.get_by_text("A question")).to_have_count(0)
+    await give_role("bob")
+    await bob.page.get_by_role("button", name="Review").click()
+    await expect(bob.page.locator("[data-timeline]")).to_contain_text("Is this private?")
+    await ann.page.locator("nav").get_by_role("link", name="A question").click(button="right")
+    async with ann.page.expect_download() as saving:
+        await ann.page.get_by_role("menuitem", name="Save as text").click()
+    assert "    Is this private?" in Path(await (await saving.value).path()).read_text()
+    assert ann.faults == bob.faults == []
