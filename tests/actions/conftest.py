@@ -47,6 +47,7 @@ POSTGRES_FILES = {
     "tests/actions/moderation/test_reports.py",
     "tests/actions/moderation/test_restore_deleted.py",
     "tests/actions/community/test_scheduled_events.py",
+    "tests/actions/threads/test_answers.py",
     "tests/actions/threads/test_threads.py",
     "tests/actions/messages/test_unread_counts.py",
 }

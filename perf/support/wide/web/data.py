@@ -136,10 +136,12 @@ class Filler:
         for name, channel in zip(self.names("webhooks"), created, strict=False):
             await self.create(f"/channels/{channel}/webhooks", {"name": name})
         self.ids["news"] = await self.create(channels, {"name": "news", "type": ANNOUNCEMENT})
-        self.ids["forum"] = await self.create(channels, {"name": "forum", "type": FORUM})
+        forum = {"name": "forum", "type": FORUM, "questions": True}
+        self.ids["forum"] = await self.create(channels, forum)
+        posts = f"/channels/{self.ids['forum']}/threads"
         for name in self.names("threads"):
             post = {"name": name, "message": self.text()}
-            await self.create(f"/channels/{self.ids['forum']}/threads", post, by=self.members[0])
+            self.ids["post"] = await self.create(posts, post, by=self.members[0])
             thread = {"name": name, "type": 11}
             self.ids["thread"] = await self.create(f"{self.channel}/threads", thread)
         for _ in self.names("scheduled"):

@@ -88,6 +88,11 @@ SCREENS: dict[str, tuple[Step, ...]] = {
     "dialog viewAs": command("View as"),
     "dialog thread": (*MESSAGE_MENU, click("Create thread")),
     "dialog editThread": (*THREAD_MENU, click("Edit thread")),
+    "dialog chooseAnswer": (
+        go("/channels/{guild}/{post}"),
+        menu("[data-timeline] article"),
+        click("Mark another post as answer"),
+    ),
     "dialog threadPeople": (*THREAD_MENU, click("Add people")),
     "dialog events": (CHANNEL, click("Events")),
     "dialog dm": (FRIENDS, click("New message")),
