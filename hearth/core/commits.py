@@ -68,6 +68,7 @@ from hearth.core.messages.files.assets import Asset
 from hearth.core.messages.files.attachments import PendingUpload, StoredFile, UploadPart
 from hearth.core.messages.mentions import Mention
 from hearth.core.messages.moves import MessageLocation
+from hearth.core.messages.pages import PageEntry, PageVersion
 from hearth.core.messages.polls.models import OpenPoll
 from hearth.core.messages.saved.models import SavedMessage
 from hearth.core.messages.scheduled.models import ScheduledLogin, ScheduledMessage
@@ -258,6 +259,8 @@ Entity = (
     | LoginCode
     | SecurityEvent
     | FormerAddress
+    | PageEntry
+    | PageVersion
     | SavedMessage
     | ScheduledMessage
     | ScheduledLogin

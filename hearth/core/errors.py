@@ -898,6 +898,18 @@ CHANGE_ABANDONED = ErrorSpec(
     "A later request has abandoned this change",
     "It had no effect. To make the change after all, send it with a new ID.",
 )
+PAGE_CHANGED = ErrorSpec(
+    990731,
+    409,
+    "Someone else has changed this page",
+    "Add their changes to your text, and send it with the current `page_version_id`.",
+)
+PAGE_HAS_COAUTHORS = ErrorSpec(
+    990732,
+    400,
+    "A page that others have edited stays a page",
+    "To stop further edits, remove its roles.",
+)
 
 ERRORS: dict[str, ErrorSpec] = {
     name: value for name, value in globals().items() if isinstance(value, ErrorSpec)

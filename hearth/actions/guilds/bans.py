@@ -6,6 +6,7 @@ from msgspec import Struct
 
 from hearth.actions.guilds.bot_removal import plan_bot_cleanup
 from hearth.actions.messages.bulk_delete import AuthorSweeps, channels_active_since
+from hearth.actions.messages.pages.erasure import sweep_page_edits
 from hearth.actions.messages.undo import new_moderator_action
 from hearth.actions.threads.purge import ThreadSweep, sweep_threads
 from hearth.core.cluster.partitions import PartitionFilter, partition_of
@@ -318,20 +319,20 @@ async def _run_sweeps(scope: GuildScope, sweeps: list[BanSweep]) -> None:
         user_id = next(id for id in swept_user_ids(message) if id in sweeps_by_user)
         return actions.get(sweeps_by_user[user_id].action_id or 0)
 
-    authors = AuthorSweeps(
-        [
-            MessageSweep(
-                channel_id=0,
-                author_id=sweep.user_id,
-                oldest=sweep.oldest,
-                newest=sweep.newest,
-                action_id=sweep.action_id or 0,
-            )
-            for sweep in sweeps
-        ]
-    )
+    periods = [
+        MessageSweep(
+            channel_id=0,
+            author_id=sweep.user_id,
+            oldest=sweep.oldest,
+            newest=sweep.newest,
+            action_id=sweep.action_id or 0,
+        )
+        for sweep in sweeps
+    ]
+    authors = AuthorSweeps(periods)
     channel_ids = await channels_active_since(scope, authors.oldest)
     async for channel_id in authors.iter_channels(scope.runtime, channel_ids):
         await authors.run(scope, channel_id, action_of)
+    await sweep_page_edits(scope, periods, action_of)
     titles = [ThreadSweep(s.user_id, s.oldest, s.newest, s.action_id) for s in sweeps]
     await sweep_threads(scope.runtime, scope.guild.id, titles)

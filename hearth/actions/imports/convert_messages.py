@@ -20,6 +20,7 @@ from hearth.actions.imports.link_rewriting import rewrite_links
 from hearth.actions.messages.files.assets import asset_type
 from hearth.actions.messages.files.attachments import attachment_rows
 from hearth.actions.messages.files.voice_messages import is_waveform
+from hearth.actions.messages.pages.index import build_entry
 from hearth.core.bots.components.forms import MAX_COMPONENTS
 from hearth.core.commits import Entity
 from hearth.core.guilds.channels import TEXT_CHANNELS, Channel, ChannelType
@@ -54,6 +55,7 @@ from hearth.core.messages.files.attachments import MAX_ATTACHMENTS, Attachment, 
 from hearth.core.messages.files.filenames import clean_title, file_title, url_filename
 from hearth.core.messages.files.media_headers import media_fields
 from hearth.core.messages.forwards import Forward
+from hearth.core.messages.limits import MAX_MESSAGE_LENGTH
 from hearth.core.messages.log import LogEntry
 from hearth.core.messages.models import Message, MessageType, WebhookOrigin
 from hearth.core.messages.moves import import_location
@@ -119,6 +121,7 @@ def _list_users(messages: Sequence[ForeignMessage]) -> list[ForeignUser]:
             or message.reactions
             or message.voters
             or message.interaction
+            or message.page
             or "<@" in message.content
         ):
             users += referenced_users(message)
@@ -173,6 +176,9 @@ async def _convert_supported(
                 result.rows += build_rows(record)
             if message.former_channel_ids is not None:
                 result.rows.append(import_location(record, message.former_channel_ids))
+            if record.page is not None:
+                result.rows.append(build_entry(converter.guild_id, record))
+    result.rows += builder.versions
     result.rows += copier.assets.values()
     if result.messages and result.messages[0].type == MessageType.THREAD_STARTER_MESSAGE:
         # This message opens the thread, and is not counted.
@@ -277,7 +283,8 @@ class _MediaCopier:
         parts = MessageMedia(
             await self._build_via(foreign) if is_webhook_message(foreign) else None, forward, files
         )
-        if len(foreign.content) > self._converter.runtime.settings.limits.import_length:
+        max_length = self._converter.runtime.settings.limits.import_length
+        if len(foreign.content) > (MAX_MESSAGE_LENGTH if foreign.page else max_length):
             self._losses.add("message_cut", self._channel.name)
             full_text = sanitize_text(foreign.content).encode()
             if upload := await self._converter.copy_file("message.txt", full_text, None):

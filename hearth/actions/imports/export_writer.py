@@ -16,6 +16,7 @@ from hearth.actions.community.welcome_screens import (
 )
 from hearth.actions.imports.feeds import export_feeds
 from hearth.actions.messages.channel_scan import ChannelPage, count_messages, iter_pages, read_each
+from hearth.actions.messages.pages.index import load_versions
 from hearth.actions.moderation.automod_rules import list_auto_moderation_rules
 from hearth.core.batches import batched
 from hearth.core.errors import UNKNOWN_GUILD, ApiError
@@ -32,11 +33,18 @@ from hearth.core.imports.export_serializers import (
     serialize_guild,
     serialize_thread,
 )
-from hearth.core.imports.foreign import ForeignBan, ForeignMember, ForeignMessage, ForeignUser
+from hearth.core.imports.foreign import (
+    ForeignBan,
+    ForeignMember,
+    ForeignMessage,
+    ForeignPage,
+    ForeignUser,
+)
+from hearth.core.imports.pages import serialize_page
 from hearth.core.messages.files.attachments import Attachment
 from hearth.core.messages.files.blobs import BlobNotFoundError
 from hearth.core.messages.log import HistoryReader, MarkCount, MessageMarks
-from hearth.core.messages.models import message_user_ids
+from hearth.core.messages.models import Message, message_user_ids
 from hearth.core.operations import SYSTEM, Handler, operation_of
 from hearth.core.operator.exports import ExportProgress
 from hearth.core.serialization import decode_query, encode, timestamp
@@ -207,6 +215,7 @@ class _ExportWriter:
         )
         locations = await self._runtime.metadata.get_message_locations([m.id for m in messages])
         for page in pages:
+            name = export_format.messages_file(page.channel_id)
             records: list[ForeignMessage] = []
             for message in page.messages:
                 key = message.channel_id, message.id
@@ -214,10 +223,20 @@ class _ExportWriter:
                 if location := locations.get(message.id):
                     former_ids = location.moved_to(message.channel_id).former_channel_ids
                     records[-1].former_channel_ids = former_ids
-            name = export_format.messages_file(page.channel_id)
+                if message.page is not None:  # Its history is too large for a batch.
+                    records[-1].page = await self._serialize_page(message)
+                    await self._write_lines(name, records)
+                    records = []
             await self._archive.write(name, to_export_lines(records))
         self._progress.messages += len(messages)
         await self._runtime.load.wait_for_idle()
+
+    async def _serialize_page(self, message: Message) -> ForeignPage:
+        assert message.page is not None
+        versions = await load_versions(self._runtime, self._guild_id, message)
+        author_ids = [version.author_id for version in versions]
+        await self._add_users([message.page.editor_id, *message.page.editor_ids, *author_ids])
+        return serialize_page(message.page, versions, self._users)
 
     async def _load_marks(
         self, pages: Sequence[ChannelPage]
@@ -245,6 +264,9 @@ class _ExportWriter:
             self._users.clear()
         if len(self._images) > MAX_CACHE_SIZE:
             self._images.clear()
+        await self._add_users(ids)
+
+    async def _add_users(self, ids: Iterable[int]) -> None:
         missing = {id for id in ids if id not in self._users}
         self._users |= {id: ForeignUser(id=id) for id in missing}
         for user in await self._runtime.metadata.users(missing) if missing else ():

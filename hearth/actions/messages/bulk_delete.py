@@ -16,6 +16,7 @@ from hearth.actions.messages.consumers.unread import catch_up_fully
 from hearth.actions.messages.delete import delete_messages, remember_erasures
 from hearth.actions.messages.files.attachments import delete_files
 from hearth.actions.messages.lost import delete_if_lost, record_missed_sweeps
+from hearth.actions.messages.pages.erasure import sweep_page_edits
 from hearth.actions.messages.render import decode_messages, preload_messages
 from hearth.actions.messages.undo import UndoActionResolver, begin_deletion, retain_for_undo
 from hearth.core.errors import MESSAGE_TOO_OLD, SYSTEM_MESSAGE, UNAUTHORIZED, ApiError
@@ -152,6 +153,7 @@ async def _run_deletion(scope: GuildScope, deletion: BulkDeletion) -> int:
     async for channel_id in sweeps.iter_channels(scope.runtime, selection.channel_ids):
         async with audited(channel_id) as audit:
             total += await sweeps.run(scope, channel_id, action_of, audit)
+    await sweep_page_edits(scope, [sweep], action_of, {*selection.channel_ids})
     return total
 
 

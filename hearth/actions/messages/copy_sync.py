@@ -17,6 +17,7 @@ from hearth.actions.messages.copies import copy_files, with_content_of
 from hearth.actions.messages.files.attachments import delete_files
 from hearth.actions.messages.lost import delete_if_lost
 from hearth.actions.messages.moves.lookup import find_moved_message
+from hearth.actions.messages.pages.index import index_new_pages, sync_entry
 from hearth.actions.messages.render import (
     decode_messages,
     fetch_referenced,
@@ -61,7 +62,7 @@ _REDACTED_FLAG = MessageFlag.SOURCE_MESSAGE_DELETED
 
 
 async def follow_journal(runtime: Runtime, rows: list[JournalRow]) -> None:
-    """Record new copies, and update the copies of changed messages. Raises `StorageError`."""
+    """Record new copies and pages, and update those of changed messages. Raises `StorageError`."""
     keys = [*message_keys(rows, {EntryKind.UPDATE, EntryKind.DELETE, EntryKind.RESTORE})]
     changed = {id for _, id in keys}
     reports = await runtime.metadata.list_open_reports_in({channel_id for channel_id, _ in keys})
@@ -72,6 +73,9 @@ async def follow_journal(runtime: Runtime, rows: list[JournalRow]) -> None:
             runtime, message_keys(rows, {EntryKind.CREATE, EntryKind.RESTORE})
         ):
             await _record_copies(runtime, messages)
+            await index_new_pages(runtime, messages)
+        for entry in await runtime.metadata.find_pages(keys):
+            await sync_entry(runtime, entry)
         await sync_copies(runtime, await runtime.metadata.copies_of(changed))
     except ApiError as exc:
         raise StorageError(exc.error.text, failure_reason(exc)) from exc

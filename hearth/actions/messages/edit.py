@@ -27,6 +27,7 @@ from hearth.actions.messages.files.attachments import (
 )
 from hearth.actions.messages.files.local_links import localize_media, preview_local_links
 from hearth.actions.messages.files.voice_messages import reject_voice_message_edit
+from hearth.actions.messages.pages.editing import begin_version, is_editor_request, is_saved_already
 from hearth.actions.messages.polls.create import poll_from_edit
 from hearth.actions.messages.render import (
     get_referenced_message,
@@ -43,6 +44,7 @@ from hearth.core.errors import (
     EMPTY_MESSAGE,
     INVALID_MESSAGE_TYPE,
     NOT_THE_AUTHOR,
+    PAGE_CHANGED,
     POLL_STAYS,
     SYSTEM_MESSAGE,
     UNKNOWN_MESSAGE,
@@ -79,7 +81,10 @@ from hearth.runtime.scopes import ChannelScope, MessageScope
     files=P.ATTACH_FILES,
 )
 async def update_message(scope: MessageScope, message_id: int, body: MessageEdit) -> MessageObject:
-    """Edit your own message. With MANAGE_MESSAGES, suppress the embeds of any message."""
+    """Edit your own message, or the text of a page that is shared with your role.
+
+    With MANAGE_MESSAGES, suppress the embeds of any message.
+    """
     await load_message(scope, message_id)
     before, after = await compose_edit(scope, body, partial(require_message, scope, message_id))
     return await send_edit(scope, before, after)
@@ -102,11 +107,13 @@ async def compose_edit(
     _validate_edit(scope, before, body, changes_content=changes_content)
 
     text, values = await _resolve_content(scope, before, body)
+    if await is_saved_already(scope, before, body, text):
+        return before, before
     if poll is not None:
         values["poll"] = poll
     await localize_media(scope, body)
-    is_author = before.author_id == scope.caller.user_id
-    previews = await preview_local_links(scope, text) if is_author else ()
+    is_writer = before.author_id == scope.caller.user_id or body.content is not UNSET
+    previews = await preview_local_links(scope, text) if is_writer else ()
     prepared = await prepare_attachments(scope, body, uploaded_files(before))
     if changes_content and scope.snapshot.automod_rules:
         embeds = embeds_json(body.embeds) if body.embeds else before.embeds
@@ -114,9 +121,13 @@ async def compose_edit(
         await screen_message(scope, replace(before, **draft), before)
     if body.attachments is not UNSET or scope.uploads:
         values["attachments"] = await commit_attachments(scope, prepared)
+    page = before.page
+    values |= await begin_version(scope, before, text)
 
     await preload_messages(scope, with_referenced_key(before))  # Uploads can outlast a preload.
     before = read_message()
+    if before.page != page and body.content is not UNSET:
+        raise ApiError(PAGE_CHANGED)
     after = _apply_edit(scope, before, body, values, changes_content=changes_content)
     if previews:
         after = with_previews(after, previews)
@@ -144,14 +155,16 @@ def _validate_edit(
     if message.forward is not None:
         raise ApiError(INVALID_MESSAGE_TYPE)
     if message.author_id != scope.caller.user_id:
-        if changes_content:
+        if not changes_content:
+            scope.require(P.MANAGE_MESSAGES)
+        elif not is_editor_request(scope, message, body):
             raise ApiError(NOT_THE_AUTHOR)
-        scope.require(P.MANAGE_MESSAGES)
     if changes_content:
         reject_voice_message_edit(message)
         if message.poll is not None:
             raise ApiError(POLL_STAYS)
-    scope.runtime.settings.limits.check_message(scope.caller, body.content, message.content)
+    if message.page is None:  # A page may be as long as the request's form allows.
+        scope.runtime.settings.limits.check_message(scope.caller, body.content, message.content)
     require_bot_for_components(scope, body)
     if body.embeds:
         scope.require(P.EMBED_LINKS)
@@ -256,6 +269,8 @@ async def _store_flagged_edit(
     async with executing_after(scope, scope.caller.user_id, violations, location):
         await preload_messages(scope, with_referenced_key(before))
         if (current := require_message(scope, after.id)) != before:
+            if current.page != before.page:
+                raise ApiError(PAGE_CHANGED)
             changes = {
                 key: new for key, new in asdict(after).items() if new != getattr(before, key)
             }

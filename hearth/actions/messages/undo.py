@@ -11,6 +11,7 @@ from contextlib import asynccontextmanager, suppress
 from hearth.actions.messages.files.attachments import attachment_rows
 from hearth.actions.messages.lost import cancel_missed_sweeps
 from hearth.actions.messages.notices import build_notices, tally_messages
+from hearth.actions.messages.pages.erasure import restore_page_edits
 from hearth.actions.messages.render import try_decode_message
 from hearth.core.commits import Entity
 from hearth.core.errors import ApiError
@@ -218,6 +219,7 @@ async def restore_messages(scope: GuildScope, action_ids: Sequence[int]) -> None
     async with undo_lock(scope):
         counts = await metadata.count_retained_messages(action_ids)
     await cancel_missed_sweeps(scope.runtime, action_ids)
+    await restore_page_edits(scope, action_ids)
     restored: dict[int, list[int]] = {}
     pinned: set[int] = set()
     try:

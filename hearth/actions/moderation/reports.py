@@ -106,6 +106,7 @@ async def report_message(
     around = [other for other in (*older, *newer) if other.type in USER_MESSAGE_TYPES]
     context = sorted([*around, message], key=lambda other: other.id)
     await load_message_users(scope.runtime, context)
+    await scope.runtime.load_users(other.writer_id for other in context if other.page)
     files = await _copy_evidence(scope, message)
     reported = replace(_quote_message(scope, message), attachments=files)
     quotes = tuple(
@@ -113,7 +114,7 @@ async def report_message(
     )
     report = replace(
         report,
-        user_id=None if message.by_webhook else message.author_id,
+        user_id=None if message.by_webhook else message.writer_id,
         names=(reported.author_name,),
         channel_id=channel.id,
         channel_name=channel.name,
@@ -191,11 +192,11 @@ async def _copy_evidence(scope: MessageScope, message: Message) -> tuple[Attachm
 
 
 def _quote_message(scope: GuildScope, message: Message) -> QuotedMessage:
-    user = display_author(message, scope.aggregate.user(message.author_id))
+    user = display_author(message, scope.aggregate.user(message.writer_id))
     member = scope.snapshot.members.get(user.id)
     return QuotedMessage(
         id=message.id,
-        author_id=message.author_id,
+        author_id=message.writer_id,
         author_name=(member and member.nick) or user.global_name or user_object(user).username,
         content=authored_text(message),
         files=(

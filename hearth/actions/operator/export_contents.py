@@ -17,6 +17,7 @@ from msgspec import to_builtins
 
 from hearth.actions.messages.authored import iter_authored
 from hearth.actions.messages.dms import render_dms
+from hearth.actions.messages.pages.index import load_versions
 from hearth.actions.messages.render import try_fetch_message
 from hearth.actions.messages.scheduled import render_scheduled_message
 from hearth.actions.moderation.appeals import get_user_cases, my_appeal_object
@@ -42,6 +43,7 @@ from hearth.core.messages.files.blobs import BlobNotFoundError
 from hearth.core.messages.files.filenames import download_name
 from hearth.core.messages.gifs.models import GIF_LIBRARY
 from hearth.core.messages.models import Message, MessageType, message_object
+from hearth.core.messages.pages import version_object
 from hearth.core.messages.saved.models import saved_message_object
 from hearth.core.messages.scheduled.models import NONCES_SETTING
 from hearth.core.notifications.models import PREFERENCES_SETTING_KIND, decision_object
@@ -78,6 +80,7 @@ async def write_export(runtime: Runtime, user_id: int, path: Path) -> None:
             "channels.json", _format_json(await _collect_channels(runtime, user_id, [*by_channel]))
         )
         await _write_attachments(runtime, archive, user_id, by_channel)
+        await _write_page_versions(runtime, archive, user_id)
 
 
 def _format_json(value: Any) -> bytes:
@@ -302,6 +305,20 @@ async def _write_messages(
         await archive.write(MESSAGES_FILE, b"".join(lines))
         await runtime.load.wait_for_idle()
     return dict(sorted(by_channel.items()))
+
+
+async def _write_page_versions(runtime: Runtime, archive: ZipWriter, user_id: int) -> None:
+    """Write the versions of shared pages that a user has saved, if there are any."""
+    for entry in await runtime.metadata.list_pages_written_by([user_id]):
+        message = await try_fetch_message(runtime, entry.channel_id, entry.message_id)
+        if not (message and message.page) or await _find_deleted(runtime, [entry.channel_id]):
+            continue
+        place = {"channel_id": str(entry.channel_id), "message_id": str(entry.message_id)}
+        for version in await load_versions(runtime, entry.guild_id, message):
+            if version.author_id == user_id:
+                line = encode(place | to_builtins(version_object(version)))
+                await archive.write("page_versions.jsonl", line + b"\n")
+        await runtime.load.wait_for_idle()
 
 
 async def _find_deleted(runtime: Runtime, channel_ids: Sequence[int]) -> set[int]:

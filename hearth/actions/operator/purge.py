@@ -5,6 +5,7 @@ from msgspec import Struct
 from hearth.actions.messages.authored import iter_authored
 from hearth.actions.messages.bulk_delete import PAGE_SIZE, delete_with_undo
 from hearth.actions.messages.orphans import delete_orphans, find_orphan_aggregate
+from hearth.actions.messages.pages.erasure import purge_page_edits
 from hearth.actions.messages.render import decode_messages
 from hearth.actions.threads.purge import purge_threads
 from hearth.core.errors import UNAUTHORIZED, UNKNOWN_GUILD, ApiError
@@ -30,6 +31,7 @@ class PurgeForm(Struct):
 async def purge_users(runtime: Runtime, user_ids: list[int]) -> None:
     """Delete users' messages and threads. Safe to repeat."""
     metadata = runtime.metadata
+    await purge_page_edits(runtime, user_ids)
     for user_id in user_ids:
         handler = OPERATIONS["withdraw_claimed"].handler
         await dispatch(runtime, handler, SYSTEM, {"user_id": user_id, "purge": 1})

@@ -221,6 +221,7 @@ ENGLISH: Final = Translations(
         forwarded="Forwarded from {name}",
         more_communities="More communities",
         edited="(edited)",
+        shared_page="Shared page, last edited by {name}",
         poll="Poll",
         bot="Bot",
         user="member",

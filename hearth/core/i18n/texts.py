@@ -133,6 +133,7 @@ class ArchiveTexts(Struct, frozen=True, gc=False, kw_only=True):
     forwarded: str
     more_communities: str
     edited: str
+    shared_page: str
     poll: str
     bot: str
     user: str

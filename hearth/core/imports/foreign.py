@@ -274,6 +274,25 @@ class ForeignInteraction(Struct, kw_only=True, omit_defaults=True):
     target_message_id: int | None = None
 
 
+class ForeignPageVersion(Struct, kw_only=True, gc=False):
+    """An earlier text of a shared page. Its ID encodes the time at which `author` saved it."""
+
+    id: int
+    author: ForeignUser
+    content: str
+
+
+class ForeignPage(Struct, kw_only=True, gc=False):
+    """The roles and editors of a shared page. `versions` are the earlier ones, oldest first."""
+
+    roles: Sequence[int] = ()
+    version_id: int
+    editor: ForeignUser
+    editors: Sequence[ForeignUser] = ()
+    versions: Sequence[ForeignPageVersion] = ()
+    widened_id: int = 0
+
+
 class ForeignMessage(Struct, kw_only=True, omit_defaults=True, gc=False):
     """A message. Its ID encodes its timestamp, and `content` is Discord Markdown.
 
@@ -314,6 +333,7 @@ class ForeignMessage(Struct, kw_only=True, omit_defaults=True, gc=False):
     """URLs in `content` that link to this guild's messages, with channel and message IDs."""
     former_channel_ids: Sequence[int] | None = None
     """The channels that it was moved from. Empty if only a reply to it was moved."""
+    page: ForeignPage | None = None
     parts_left_out: int = 0
     """The number of visible parts that this model has no field for."""
     synthetic: bool = False

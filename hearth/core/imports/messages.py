@@ -22,9 +22,12 @@ from hearth.core.imports.foreign import (
     ForeignAttachment,
     ForeignEmoji,
     ForeignMessage,
+    ForeignPage,
+    ForeignPageVersion,
     ForeignReference,
     ForeignUser,
 )
+from hearth.core.imports.pages import page_users
 from hearth.core.imports.restrictions import has_sensitive_media
 from hearth.core.imports.rich_content import (
     FilesByUrl,
@@ -43,6 +46,7 @@ from hearth.core.imports.sanitize import (
     valid_id,
 )
 from hearth.core.imports.structure import sanitize_emoji_name
+from hearth.core.messages.erasure.models import DELETED_NAME
 from hearth.core.messages.expressions.stickers import StickerItem
 from hearth.core.messages.files.attachments import IS_SPOILER
 from hearth.core.messages.forwards import Forward
@@ -61,6 +65,7 @@ from hearth.core.messages.models import (
     MessageType,
     WebhookOrigin,
 )
+from hearth.core.messages.pages import MAX_PAGE_ROLES, MAX_PAGE_VERSIONS, PageVersion, SharedPage
 from hearth.core.messages.pins import MAX_CHANNEL_PINS
 from hearth.core.messages.polls.models import vote_mark
 from hearth.core.messages.reactions import MAX_MESSAGE_REACTIONS, ReactionEmoji
@@ -163,14 +168,22 @@ def referenced_users(message: ForeignMessage) -> Iterator[ForeignUser]:
     """Yield every user that a message references, except its author."""
     yield from message.mentions[:MAX_MENTIONED_USERS]
     if "<@" in message.content:
-        mentioned = _MENTION.findall(message.content, 0, MAX_MESSAGE_LENGTH)
-        yield from (ForeignUser(id=int(id)) for id in mentioned if int(id) <= MAX_ID)
+        yield from _mentioned_users(message.content)
     for reaction in message.reactions:
         yield from reaction.users
     for voters in message.voters.values():
         yield from voters
     if message.interaction is not None:
         yield from filter(None, (message.interaction.user, message.interaction.target_user))
+    if message.page is not None:
+        yield from page_users(message.page)
+        for version in message.page.versions[-MAX_PAGE_VERSIONS:]:
+            yield from _mentioned_users(version.content)
+
+
+def _mentioned_users(text: str) -> list[ForeignUser]:
+    mentioned = _MENTION.findall(text, 0, MAX_MESSAGE_LENGTH)
+    return [ForeignUser(id=int(id)) for id in mentioned if int(id) <= MAX_ID]
 
 
 class MessageMedia(Struct, gc=False):
@@ -203,6 +216,7 @@ class ImportedMessageBuilder(Struct, kw_only=True):
     losses: LossTracker
     max_length: int
     marks: list[LogEntry] = []
+    versions: list[PageVersion] = []
 
     def build(self, foreign: ForeignMessage, parts: MessageMedia) -> Message | None:
         """Build the record for a supported message, or return None if it ends up empty."""
@@ -246,6 +260,8 @@ class ImportedMessageBuilder(Struct, kw_only=True):
                 self.losses.add("message_empty", self.channel.name)
                 return None
             message = replace(message, content="[…]")  # A thread needs its first message.
+        if foreign.page is not None and via is None:
+            message = self._with_page(message, foreign, foreign.page)
         if foreign.parts_left_out:
             self.losses.add("message_parts_left_out", self.channel.name)
         if foreign.reactions:
@@ -253,6 +269,42 @@ class ImportedMessageBuilder(Struct, kw_only=True):
         if foreign.pinned:
             self._add_pin(foreign)
         return message
+
+    def _with_page(self, message: Message, foreign: ForeignMessage, page: ForeignPage) -> Message:
+        """Make a message a page, and collect its earlier versions. Objectors' versions stay out."""
+        current = ForeignPageVersion(
+            id=page.version_id, author=page.editor, content=foreign.content
+        )
+        versions = [
+            version
+            for version in (*page.versions[-MAX_PAGE_VERSIONS:], current)
+            if version.author.id not in self.excluded and 0 < version.id <= MAX_ID
+        ]
+        editors = (*page.editors, *(version.author for version in versions))
+        editor_ids = tuple({self.user_ids[editor.id]: None for editor in editors})
+        rows = [
+            PageVersion(
+                guild_id=self.channel.guild_id or 0,
+                page_id=message.id,
+                id=version.id,
+                author_id=self.user_ids[version.author.id],
+                editor_ids=editor_ids,
+                content=self._convert_text(version.content, MAX_MESSAGE_LENGTH),
+                public=False,
+            )
+            for version in versions
+        ]
+        newest = rows.pop() if rows else None
+        self.versions += rows
+        shared = SharedPage(
+            id=message.id,
+            role_ids=tuple(id for id in page.roles[:MAX_PAGE_ROLES] if id in self.roles),
+            version_id=newest.id if newest else 0,
+            editor_id=newest.author_id if newest else message.author_id,
+            editor_ids=editor_ids,
+            widened_id=clamp(page.widened_id, 0, newest.id if newest else 0),
+        )
+        return replace(message, page=shared, content=newest.content if newest else DELETED_NAME)
 
     def _name_missing_files(self, foreign: ForeignMessage, files: FilesByUrl) -> str:
         """Return a line for each attachment that wasn't copied, up to the length of a message."""
@@ -265,9 +317,9 @@ class ImportedMessageBuilder(Struct, kw_only=True):
         # A line that is cut could lose the end of its spoiler.
         return text if len(text) <= self.max_length else text[: self.max_length].rpartition("\n")[0]
 
-    def _convert_text(self, text: str) -> str:
+    def _convert_text(self, text: str, max_length: int | None = None) -> str:
         """Sanitize text, and rewrite its mentions to local IDs."""
-        text = sanitize_text(text[: self.max_length])
+        text = sanitize_text(text[: max_length or self.max_length])
         return _MENTION.sub(self._rewrite_mention, text) if "<@" in text else text
 
     def _rewrite_mention(self, found: re.Match[str]) -> str:

@@ -43,6 +43,7 @@ from hearth.core.messages.files.attachments import (
 )
 from hearth.core.messages.forwards import Forward, ForwardedObject, SnapshotObject
 from hearth.core.messages.limits import BOT_MESSAGE_LENGTH, MAX_MESSAGE_LENGTH
+from hearth.core.messages.pages import PageObject, SharedPage, page_object
 from hearth.core.messages.polls.models import Poll, PollCreate, PollObject, poll_object
 from hearth.core.messages.reactions import ReactionObject, ReactionRoleObject
 from hearth.core.serialization import (
@@ -218,11 +219,17 @@ class Message(Struct, frozen=True, gc=False, cache_hash=True, array_like=True, k
     """True if it doesn't mark its channel as read. Only its author may learn this."""
     own_time_ms: int | None = None
     """The time at which it was sent, if its ID says otherwise. See `encode_record`."""
+    page: SharedPage | None = None
 
     @property
     def sent_at_ms(self) -> int:
         """Return the time at which the message was sent."""
         return self.own_time_ms or created_ms(self.id)
+
+    @property
+    def writer_id(self) -> int:
+        """Return the user who answers for the text: a page's last editor, or else the author."""
+        return self.author_id if self.page is None else self.page.editor_id
 
     @property
     def by_webhook(self) -> bool:
@@ -321,6 +328,8 @@ class MessageObject(Struct, gc=False, kw_only=True):
     """Present if the message has a role menu, and empty if that has buttons."""
     moved: MoveNoticeObject | UnsetType = UNSET
     """Present in the notice that a move leaves behind."""
+    page: PageObject | UnsetType = UNSET
+    """Present if the message is a shared page, whose text others than its author may write."""
 
 
 NO_EMBEDS = Raw(b"[]")
@@ -429,6 +438,8 @@ def message_object(
         _move_to_snapshot(rendered, message.forward)
     if message.bridge is not None and message.bridge != OUTBOUND:
         rendered.bridge = message.bridge
+    if message.page is not None:
+        rendered.page = page_object(message.page, message.author_id)
     if nonce is not None:
         rendered.nonce = nonce
     reference = message.reference
@@ -606,6 +617,8 @@ class MessageEdit(MessageFields, kw_only=True):
 
     content: UserContent | UnsetType | None = UNSET
     archive_consent: bool | UnsetType = UNSET
+    page_version_id: Snowflake | UnsetType = UNSET
+    """The version that the new `content` of a page is based on. It must be the current one."""
 
 
 class BulkDelete(Form, kw_only=True):

@@ -132,6 +132,8 @@ def relocate(message: Message, channel_id: int, *, is_widening: bool) -> Message
         message = replace(message, bridge=None)
     if is_widening and not message.public:
         message = replace(message, public=False)
+    if is_widening and message.page is not None:
+        message = replace(message, page=replace(message.page, widened_id=message.page.version_id))
     return message
 
 

@@ -30,9 +30,13 @@ RECORD_VERSION = 1
 
 _VERSION_PREFIX = bytes([RECORD_VERSION])
 _ARRAY_HEADER = struct.Struct(">BH")
-_SHORT_PREFIX = _VERSION_PREFIX + _ARRAY_HEADER.pack(0xDC, len(Message.__struct_fields__) - 1)
-"""The start of a record without the last field, which few messages need."""
-_FIELDS_BUT_LAST = slice(_ARRAY_HEADER.size, -1)
+_FIELDS = Message.__struct_fields__
+_RARE_FIELDS = _FIELDS[_FIELDS.index("own_time_ms") :][::-1]
+"""The last fields, in reverse. Few messages need them, so a record omits trailing ones."""
+_PREFIXES = [
+    _VERSION_PREFIX + _ARRAY_HEADER.pack(0xDC, len(_FIELDS) - omitted)
+    for omitted in range(len(_RARE_FIELDS) + 1)
+]
 _CHECKSUM_TAG = 2
 _CHECKSUM_PREFIX = bytes([_CHECKSUM_TAG])
 _checksum = struct.Struct(">BI")
@@ -52,10 +56,14 @@ def encode_record(message: Message) -> bytes:
         id = message.id
         # A clock that has only fallen behind gives no time worth keeping.
         is_certain = CORRECTIONS and CORRECTIONS[-1].is_final
-        if not is_certain or created_ms(id) == raw_ms(id) + clock_shift_ms(id):
-            return _SHORT_PREFIX + _encode(message)[_FIELDS_BUT_LAST]
-        message = replace(message, own_time_ms=created_ms(id))
-    return _VERSION_PREFIX + _encode(message)
+        if is_certain and created_ms(id) != raw_ms(id) + clock_shift_ms(id):
+            message = replace(message, own_time_ms=created_ms(id))
+    omitted = 0
+    for name in _RARE_FIELDS:
+        if getattr(message, name) is not None:
+            break
+        omitted += 1  # None takes one byte.
+    return _PREFIXES[omitted] + _encode(message)[_ARRAY_HEADER.size : -omitted or None]
 
 
 @lru_cache(2048)

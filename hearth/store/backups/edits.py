@@ -149,7 +149,9 @@ def _with_edits(old: Message, new: Message) -> Message:
     if is_older or new.flags & MessageFlag.SOURCE_MESSAGE_DELETED:
         return old
     remaining = {file.id for file in new.attachments}
-    edited = replace(old, attachments=tuple(f for f in old.attachments if f.id in remaining))
+    files = tuple(file for file in old.attachments if file.id in remaining)
+    # The roles that may edit a page change without an edit.
+    edited = replace(old, attachments=files, page=new.page)
     if new.edited_at_ms == old.edited_at_ms:
         return edited
     return replace(edited, **{name: getattr(new, name) for name in _EDITED_FIELDS})

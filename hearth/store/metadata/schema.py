@@ -71,6 +71,7 @@ from hearth.store.metadata.queries.operator import (
 )
 from hearth.store.metadata.queries.outbox import OUTBOX, STREAM_POSITIONS
 from hearth.store.metadata.queries.ownership import OWNER_ACTIONS
+from hearth.store.metadata.queries.pages import PAGE_VERSIONS, PAGES
 from hearth.store.metadata.queries.polls import OPEN_POLLS
 from hearth.store.metadata.queries.read_states import MENTIONS, READ_STATES
 from hearth.store.metadata.queries.receipts import RECEIPTS
@@ -175,6 +176,8 @@ TABLES: tuple[Table[Any], ...] = (
     NOTIFICATION_SETTINGS,
     PIN_ACKS,
     DISMISSED_MENTIONS,
+    PAGES,
+    PAGE_VERSIONS,
     SAVED_MESSAGES,
     SCHEDULED_MESSAGES,
     SCHEDULED_LOGINS,

@@ -52,6 +52,7 @@ from hearth.store.metadata.queries.oauth import OAuthQueries
 from hearth.store.metadata.queries.operator import OperatorQueries
 from hearth.store.metadata.queries.outbox import OutboxQueries
 from hearth.store.metadata.queries.ownership import OwnershipQueries
+from hearth.store.metadata.queries.pages import PageQueries
 from hearth.store.metadata.queries.polls import PollQueries
 from hearth.store.metadata.queries.read_states import (
     MONOTONIC_READ_STATES,
@@ -156,6 +157,7 @@ class SqlMetadataStore(
     ModerationNoticeQueries,
     RetentionQueries,
     SanctionQueries,
+    PageQueries,
     SavedMessageQueries,
     ScheduledEventQueries,
     ScheduledMessageQueries,

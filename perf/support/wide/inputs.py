@@ -4,7 +4,7 @@ from typing import Any
 
 from perf.support.wide import files
 from perf.support.wide.templates import Many, Text
-from tests.support.sweeps.recipes import IN_VOICE, LATER, OF_BOT, TEXT
+from tests.support.sweeps.recipes import IN_VOICE, LATER, OF_BOT, PAGE_EDIT, TEXT
 from tests.support.sweeps.requests import Request
 
 MIN_LIST_LENGTH = 50
@@ -83,6 +83,9 @@ FILE_URL = "http://localhost/cdn/attachments/{channel}/{attachment}/a.png"
 FILTERS = {"content": "", "author_id": _members(100), "channel_id": _channels(300)}
 
 add("create_message|update_message with a long text", {"content": Text(4000)})
+add("update_message of a long page", PAGE_EDIT | {"content": Text(16_000)}, message_id="{page}")
+add("list_page_versions of a full history", message_id="{long_page}")
+add("list_pages of many", given="many_pages")
 add("schedule_message with a long text", LATER | {"content": Text(4000)})
 add("create_message with embeds and mentions", RICH, by="bot")
 add("execute_webhook with embeds and mentions", RICH)

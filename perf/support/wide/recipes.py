@@ -2,6 +2,8 @@
 
 from typing import Any
 
+from hearth.core.messages.limits import MAX_MESSAGE_LENGTH
+from hearth.core.messages.pages import MAX_PAGE_VERSIONS
 from perf.support.year_dataset import vocabulary
 from tests.support.growth.recipes import GROWTH_RECIPES
 from tests.support.sweeps.recipes import TEXT, after, result
@@ -35,7 +37,27 @@ async def top_role(tenant: Tenant) -> str:
     return next(role["id"] for role in roles if role["name"] == "top")
 
 
+async def long_page(tenant: Tenant) -> int:
+    """Return a page of the greatest length, with a full history."""
+    page_id = await tenant.id("message")
+    page = await tenant.call("put_page", message_id=str(page_id))
+    for number in range(MAX_PAGE_VERSIONS + 1):
+        content = f"{number}\n".ljust(MAX_MESSAGE_LENGTH, "x")
+        body = {"content": content, "page_version_id": page["page"]["version_id"]}
+        page = await tenant.call("update_message", body, message_id=str(page_id))
+    return page_id
+
+
+async def many_pages(tenant: Tenant) -> int:
+    for _ in range(200):
+        message = await tenant.call("create_message", TEXT)
+        await tenant.call("put_page", message_id=message["id"])
+    return await tenant.id("guild")
+
+
 WIDE_RECIPES = {
+    "long_page": long_page,
+    "many_pages": many_pages,
     **GROWTH_RECIPES,
     **{each.__name__: each for each in (word, kicked_member, kick, imported_guild, top_role)},
     "promoted_bot": after(

@@ -38,6 +38,7 @@ from tests.support.actions.console import run_admin
 from tests.support.actions.exports import GOLDEN
 from tests.support.actions.fake_source import FakeSource
 from tests.support.actions.import_runs import ImportEnv, losses, single_process
+from tests.support.actions.pages import Page
 from tests.support.harness import poll_until
 from tests.support.samples.audio_video import opus
 from tests.support.samples.components import link, row
@@ -235,6 +236,29 @@ async def test_another_server_shows_the_same(
     if os.environ.get("HEARTH_RECORD") and not GOLDEN.exists():
         shutil.copy(path, GOLDEN)
         GOLDEN.with_suffix(".json").write_text(json.dumps(after, ensure_ascii=False) + "\n")
+
+
+@single_process
+async def test_a_page_keeps_its_roles_and_versions(
+    app: AppHarness, move: ImportEnv, tmp_path: Path
+) -> None:
+    app.leader.settings.data = tmp_path
+    guild = await app.call("create_my_guild", ANN, {"name": "Kiln"})
+    channel_id = int(guild["system_channel_id"])
+    invite = await app.call("create_channel_invite", ANN, {}, channel_id=channel_id)
+    await app.call("accept_invite", BOB, code=invite["code"])
+    page = await Page.create(app, "FAQ", ANN, [int(guild["id"])], channel_id)
+    await page.edit(ANN, "FAQ 2")
+    await page.edit(BOB, "FAQ\n" + "x" * 9000)
+    before = await app.call("list_page_versions", ANN, **page.at)
+    await imported(move, Path((await run_admin(app, "export_guild", guild="Kiln"))["path"]))
+    after = await move.app.call("list_page_versions", move.owner, **page.at)
+    assert [(v["id"], v["content"]) for v in after] == [(v["id"], v["content"]) for v in before]
+    message = await move.app.call("get_message", move.owner, **page.at)
+    assert (message["page"]["role_ids"], message["attachments"]) == ([guild["id"]], [])
+    assert message["page"]["editor_id"] == after[0]["author_id"] != message["author"]["id"]
+    (listed,) = await move.app.call("list_pages", move.owner, guild_id=int(guild["id"]))
+    assert listed["title"] == "FAQ"
 
 
 @single_process

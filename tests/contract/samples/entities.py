@@ -34,6 +34,7 @@ from hearth.core.messages.expressions.stickers import Sticker, StickerItem
 from hearth.core.messages.files.assets import Asset
 from hearth.core.messages.files.attachments import Attachment, PendingUpload, StoredFile, UploadPart
 from hearth.core.messages.mentions import Mention
+from hearth.core.messages.pages import PageEntry, PageVersion
 from hearth.core.messages.saved.models import SavedMessage
 from hearth.core.messages.scheduled.models import ScheduledLogin, ScheduledMessage
 from hearth.core.notifications.email.models import Digest, EmailAddress, KnownDevice, QueuedEmail
@@ -73,7 +74,7 @@ from tests.contract.samples.polls import POLLS, stored_polls
 from tests.contract.samples.reports import REPORTS, stored_reports
 from tests.contract.samples.scheduled_events import EVENTS, stored_events
 from tests.contract.samples.threads import THREADS, stored_threads
-from tests.contract.samples.undo import UNDOS, stored_undos
+from tests.contract.samples.undo import ACTION, UNDOS, stored_undos
 
 GUILD, CATEGORY, CHANNEL, ROLE = 1000, 1001, 1002, 1003
 ANN, BOB, BOT = 100, 101, 102
@@ -335,6 +336,25 @@ notification_settings = NotificationSettings(
 )
 pin_ack = PinAck(user_id=ANN, channel_id=CHANNEL, at_ms=1_760_000_000_005)
 dismissed = DismissedMention(user_id=ANN, message_id=499)
+page_entry = PageEntry(
+    channel_id=CHANNEL,
+    message_id=871,
+    guild_id=GUILD,
+    page_id=872,
+    author_id=ANN,
+    editor_id=BOB,
+    title="FAQ",
+)
+page_version = PageVersion(
+    guild_id=GUILD,
+    page_id=872,
+    id=873,
+    author_id=BOB,
+    editor_ids=(ANN, BOB),
+    content="# FAQ",
+    public=True,
+    action_id=ACTION,
+)
 saved_message = SavedMessage(
     user_id=ANN,
     message_id=498,
@@ -745,6 +765,8 @@ ENTITIES: list[Struct] = [
     interaction,
     ephemeral_message,
     dismissed,
+    page_entry,
+    page_version,
     saved_message,
     scheduled_message,
     scheduled_login,
@@ -865,6 +887,8 @@ async def stored_entities(directory: SqlMetadataStore) -> list[Struct]:
     found += [*own.pin_acks, *own.dismissed_mentions]
     found += [*await directory.saved_messages(ANN), *await stored_member_records(directory)]
     found += await stored_authors(directory)
+    found += await directory.list_channel_pages(CHANNEL, 0, 10)
+    found += await directory.list_page_versions(GUILD, 872)
     found += [await directory.get_command(961), *await directory.list_command_permissions(GUILD)]
     found += [await directory.get_interaction(981), await directory.get_ephemeral_message(982)]
     found += await directory.scheduled_messages(ANN)

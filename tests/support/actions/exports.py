@@ -42,8 +42,10 @@ def read(path: Path) -> dict[str, Any]:
         texts = {name: archive.read(name).decode() for name in names}
     assert texts.pop("README.txt")
     lines = texts.pop("messages.jsonl").splitlines()
+    versions = texts.pop("page_versions.jsonl", "").splitlines()
     return {
         "messages": [json.loads(line) for line in lines],
+        **({"page_versions": [json.loads(line) for line in versions]} if versions else {}),
         **{name.removesuffix(".json"): json.loads(text) for name, text in texts.items()},
     }
 

@@ -276,6 +276,14 @@ async def a_message(app: RoleMatrixEnv) -> dict[str, Any]:
     return {"channel_id": channel, "message_id": await app.message(channel)}
 
 
+async def a_page(app: RoleMatrixEnv) -> dict[str, Any]:
+    at = await a_message(app)
+    path = f"/channels/{at['channel_id']}/messages/{at['message_id']}"
+    version_id = (await app.do("PUT", f"{path}/page", role_ids=[]))["page"]["version_id"]
+    await app.do("PATCH", path, content="edited", page_version_id=version_id)
+    return at | {"version_id": version_id}
+
+
 async def a_thread(app: RoleMatrixEnv) -> dict[str, Any]:
     created = await app.do("POST", f"/channels/{await app.channel()}/threads", name="x", type=11)
     return {"channel_id": created["id"], "user_id": app.owner.id}
@@ -921,6 +929,11 @@ REST: dict[str, Row] = {
     "delete_message": Row(in_channel(204), P.MANAGE_MESSAGES, prepare=a_message),
     "move_messages": Row(in_channel(200), P.MANAGE_MESSAGES, prepare=a_move),
     "get_moved_message": Row(in_guild(200, 200), prepare=a_message),
+    "put_page": Row(in_channel(200) | {"bot": 20001}, P.MANAGE_MESSAGES, {"role_ids": []}, a_page),
+    "delete_page": Row(in_channel(50005, 50005) | {"owner": 200, "bot": 20001}, prepare=a_page),
+    "list_page_versions": Row(in_channel(200) | {"bot": 20001}, READ, prepare=a_page),
+    "delete_page_version": Row(in_channel(204) | {"bot": 20001}, P.MANAGE_MESSAGES, prepare=a_page),
+    "list_pages": Row(in_guild(200, 200) | {"bot": 20001}),
     "bulk_delete_messages": Row(in_channel(204), P.MANAGE_MESSAGES, prepare=many_messages),
     "add_my_message_reaction": Row(in_channel(204), READ | P.ADD_REACTIONS, prepare=a_reaction),
     "delete_my_message_reaction": Row(in_channel(204, 204), prepare=a_reaction),

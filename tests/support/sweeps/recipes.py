@@ -305,6 +305,7 @@ def joined(kind: str, channel: str) -> Recipe:
 _COMMAND = NAMED | {
     "options": [{"type": t, "name": kind, "description": "x"} for kind, t in OPTION_TYPES.items()]
 }
+PAGE_EDIT = {"content": "{name} 2", "page_version_id": "{page_version}"}
 _CONTROLS = [row(button()), *(row({"type": t, "custom_id": k}) for k, t in SELECT_TYPES.items())]
 _FORM = {"type": 18, "label": "x", "component": {"type": 8, "custom_id": "channel"}}
 _PROMPT = {"title": "{name}", "options": [{"title": "{name}", "role_ids": ["{role}"]}]}
@@ -365,6 +366,11 @@ RECIPES |= {
     "forum_upload": lambda tenant: upload(tenant, "{forum}"),
     "reaction": after("emoji", "add_my_message_reaction", emoji_name="xx:{emoji}"),
     "role_menu": after("message", "put_role_menu", ROLE_MENU),
+    "page": after("member_message", "put_page", by="member", message_id="{member_message}"),
+    "page_version": result(
+        "put_page", {"role_ids": ["{guild}"]}, "page.version_id", message_id="{page}"
+    ),
+    "edited_page": after("page", "update_message", PAGE_EDIT, message_id="{page}"),
     "saved": after("message", "save_message"),
     "pinned": after("message", "create_pin"),
     "scheduled": result("schedule_message", LATER),

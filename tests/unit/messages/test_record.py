@@ -14,6 +14,7 @@ from hearth.core.imports.claims.models import AuthorReassignment
 from hearth.core.messages.expressions.stickers import StickerItem
 from hearth.core.messages.forwards import Forward
 from hearth.core.messages.models import CallRecord, Message, MessageReference, WebhookOrigin
+from hearth.core.messages.pages import SharedPage
 from hearth.core.messages.polls.models import Poll, PollAnswer
 from hearth.core.messages.record import (
     CorruptRecordError,
@@ -94,6 +95,8 @@ FORWARDED = structs.replace(
 
 CLAIMED = structs.replace(PLAIN, moves=(AuthorReassignment(1 << 60, 3, True, False),))
 
+PAGE = SharedPage(id=1, role_ids=(2,), version_id=3, editor_id=4, editor_ids=(5, 4), widened_id=6)
+
 PLAIN_KEY = struct.pack(">QQ", PLAIN.channel_id, PLAIN.id)
 
 # Never remove a row or its file, because stored data of that form exists.
@@ -119,6 +122,7 @@ WRITTEN = {
     "message-v1-bridged.bin": structs.replace(PLAIN, bridge="inbound"),
     "message-v1-unread.bin": structs.replace(PLAIN, keeps_unread=True),
     "message-v1-own-time.bin": structs.replace(PLAIN, own_time_ms=1 << 41),
+    "message-v1-page.bin": structs.replace(PLAIN, page=PAGE),
     "message-v1-webhook-creator.bin": structs.replace(PLAIN, via=WebhookOrigin(3, creator_id=4)),
     "message-v1-greeting.bin": structs.replace(PLAIN, via=WebhookOrigin(3, is_greeting=True)),
     "message-v1-interaction-private.bin": structs.replace(
@@ -146,6 +150,7 @@ TODAY = {
     "message-v1-bridged.bin",
     "message-v1-unread.bin",
     "message-v1-own-time.bin",
+    "message-v1-page.bin",
 }
 
 
@@ -163,7 +168,8 @@ def test_the_current_form_is_unchanged(name: str):
     record, golden = encode_record(WRITTEN[name]), (GOLDEN_FORMATS / name).read_bytes()
     # The bytes differ only in the length of the array, and in a null for each newer field.
     header = 3 if golden[1] == 0xDC else 1
-    count = FIELDS - (WRITTEN[name].own_time_ms is None)
+    message = WRITTEN[name]
+    count = FIELDS if message.page else FIELDS - 1 - (message.own_time_ms is None)
     newer = count - len(msgspec.msgpack.decode(golden[1:]))
     assert record == golden[:1] + b"\xdc\x00%c" % count + golden[1 + header :] + b"\xc0" * newer
 

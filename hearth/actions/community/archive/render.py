@@ -63,6 +63,9 @@ async def render_messages(scope: ArchiveScope, public: Sequence[Message]) -> lis
     public = [item for item in public if not item.forward or source_links.get(item.id)]
     authors = await scope.load_authors(public)
     users = {item.author_id: authors[item.id] for item in public if not item.by_webhook}
+    editors = await scope.load_authors(
+        [replace(item, author_id=item.writer_id) for item in public if item.page]
+    )
     rendered: list[ArchiveMessage] = []
     for message in public:
         ids = mentioned_ids(_join_sources(parts[message.id]))
@@ -88,6 +91,7 @@ async def render_messages(scope: ArchiveScope, public: Sequence[Message]) -> lis
                 hue=hue_of(message.author_id),
                 reply_to=reply_to if reply_to and reply_to in authors else None,
                 source=source_links.get(message.id),
+                editor=editors.get(message.id),
                 is_forward=message.forward is not None,
             )
         )

@@ -9,6 +9,7 @@ from hearth.actions.imports.claims.assignment import (
     find_claim,
     list_pending_claim_rows,
 )
+from hearth.actions.messages.pages.erasure import purge_page_edits
 from hearth.core.commits import Entity
 from hearth.core.imports.authors import ALL_GUILDS, PURGED, build_anonymous_user, hash_author_id
 from hearth.core.imports.claims.models import ANONYMIZED, ERASED, ImportedAuthor, Objection
@@ -35,6 +36,7 @@ async def withdraw_author(runtime: Runtime, author: ImportedAuthor, state: int) 
         Objection(mark=author.mark, state=state),
     ]
     if state == ERASED:
+        await purge_page_edits(runtime, [author.id])
         claim = await find_claim(runtime, author)
         save.append(build_author_sweep(runtime, author, claim and claim.user_id))
     image = await metadata.asset(f"avatars/{author.id}")

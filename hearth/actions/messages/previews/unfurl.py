@@ -124,7 +124,7 @@ class LinkUnfurler:
         snapshot = aggregate.snapshot
         if snapshot is None:
             return False
-        author = snapshot.members.get(message.author_id)
+        author = snapshot.members.get(message.writer_id)
         channel = snapshot.channel(message.channel_id)
         if channel is None:
             return False

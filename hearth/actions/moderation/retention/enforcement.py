@@ -16,6 +16,7 @@ from hearth.actions.messages.lost import record_missed_sweeps
 from hearth.actions.messages.orphans import delete_orphans, find_orphan_aggregate
 from hearth.actions.messages.render import decode_messages
 from hearth.actions.moderation.retention.exemptions import find_paused
+from hearth.actions.moderation.retention.pages import expire_page_versions
 from hearth.actions.moderation.retention.review import review_waiting_rules
 from hearth.actions.moderation.retention.scan import ChannelExpiry, iter_channel_pages
 from hearth.actions.threads.purge import ThreadSweep, remove_thread
@@ -97,6 +98,7 @@ async def delete_expired(runtime: Runtime) -> None:
                     await _enforce_in_channel(runtime, rule, channel)
     for id in await unknown_channels(runtime, [*await runtime.metadata.markers(ORPHAN_MARKER)]):
         await _sweep_orphan(runtime, id)
+    await expire_page_versions(runtime)
     for rule in led:
         await _trim_audit_log(runtime, rule)
     if runtime.partitions.coordinating.is_set():

@@ -76,6 +76,10 @@ class ChannelExpiry:
         changed = max(message.id, first_id(message.edited_at_ms or 0))
         return changed < self._cutoffs_for(message).messages
 
+    def is_expired_version(self, page: Message, version_id: int) -> bool:
+        """Return whether an earlier version must go. It has its own age, and its page's pin."""
+        return version_id < self._cutoffs_for(page).messages
+
     def as_sweeps(self) -> list[MessageSweep]:
         """Return what expires, for a repair that finds more messages."""
         channel_id = self.channel.id

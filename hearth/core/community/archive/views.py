@@ -61,6 +61,8 @@ class ArchiveMessage(Struct, kw_only=True):
     links: dict[str, PageLink] = {}
     source: PageLink | None = None
     is_forward: bool = False
+    editor: str | None = None
+    """The last editor, if it is a shared page."""
     hidden_before: int = 0
     """How many of the page's omitted replies precede this one."""
     own_time_ms: int | None = None

@@ -164,13 +164,16 @@ class MessageView:
         """Return the author and the date."""
         message, strings = self._message, self._texts.archive
         day = _format_day(message.sent_at_ms // 86_400_000, self._texts.notifications.day)
+        edited = tag("span", strings.edited) if message.edited_at_ms else ""
+        if message.editor is not None:
+            edited = tag("span.tag", strings.shared_page.format(name=message.editor))
         return fill(
             '<div class="byline">{}<bdi class="author">{}</bdi>{}{}{}</div>',
             avatar(message.author, message.hue),
             message.author,
             tag("span.tag", strings.bot) if message.is_bot else "",
             page_link("a", fill('<time datetime="{}">{}</time>', self._sent_at, day), href),
-            tag("span", strings.edited) if message.edited_at_ms else "",
+            edited,
         )
 
     def article(self, authors: Mapping[int, str]) -> Markup:

@@ -32,6 +32,7 @@ UNDO_TABLES = (ACTIONS, DELETED_CHANNELS, RETAINED_MEMBERS, RETAINED_MESSAGES, R
 
 _RETAINS_TEXT = (
     "(EXISTS (SELECT 1 FROM kept_messages m WHERE m.action_id = moderator_actions.id)"
+    " OR EXISTS (SELECT 1 FROM page_versions v WHERE v.action_id = moderator_actions.id)"
     " OR EXISTS (SELECT 1 FROM kept_titles t WHERE t.action_id = moderator_actions.id))"
 )
 _AWAITS_GROUP = (

@@ -241,6 +241,8 @@ POLICIES = {
     "open_polls": Policy("open polls"),
     "crossposts": _bookkeeping("links to published copies"),
     "copies": Policy("links to forwarded messages", "true", {"hidden": 0}),
+    "pages": _bookkeeping("index entries of shared pages"),
+    "page_versions": _content("earlier versions of shared pages", quotes_users=True),
     "erased_messages": _bookkeeping("records of deleted messages"),
     "message_locations": _bookkeeping("links to moved messages"),
     # Bots

@@ -26,6 +26,7 @@ export const editor = texts("editor", {
     spoiler: "Hides your message as a spoiler.",
     nick: "Changes your nickname in this community.",
     thread: "Starts a thread.",
+    reply: "Inserts a shared page into your message.",
     ban: "Bans a member: @name reason",
     kick: "Kicks a member: @name reason",
     timeout: "Times out a member: @name 10m reason",

@@ -15,6 +15,8 @@ export const messages = texts("messages", {
   follow: "Follow",
   createPoll: "Create poll",
   roleMenu: "Role menu",
+  makePage: "Make shared page",
+  pageEditors: "Page editors",
   endPoll: "End poll",
   edit: "Edit",
   pin: "Pin",

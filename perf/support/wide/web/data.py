@@ -30,6 +30,7 @@ USUAL = {
     "reports": 5,
     "reactors": 20,
     "scheduled": 5,
+    "pages": 5,
 }
 """How many of each thing there are at the usual size. Each mention is also pinned and saved."""
 
@@ -148,6 +149,17 @@ class Filler:
             planned = {"channel_id": self.ids["channel"], "scheduled_at": self.tomorrow}
             await self.create("/users/@me/scheduled-messages", planned | self.text())
 
+    async def add_pages(self) -> None:
+        """Add pages. The last one has a version for each of them."""
+        messages, names = f"{self.channel}/messages", self.names("pages")
+        path, page = "", dict[str, Any]()
+        for name in names:
+            path = f"{messages}/{await self.create(messages, {'content': name})}"
+            page = await self.call("PUT", f"{path}/page", {"role_ids": []})
+        for name in names:
+            edit = {"content": f"# {name}", "page_version_id": page["page"]["version_id"]}
+            page = await self.call("PATCH", path, edit)
+
     async def add_latest_messages(self) -> None:
         messages = f"{self.channel}/messages"
         mention = {"content": f"<@{self.owner.id}> hello"}
@@ -166,6 +178,7 @@ class Filler:
             await self.call(
                 "POST", f"{self.channel}/contact", {"name": "Help"} | self.text(), by=member
             )
+        await self.add_pages()
         answers = [{"poll_media": {"text": text}} for text in ("Yes", "No")]
         question = {"question": {"text": "Tonight?"}, "answers": answers, "duration": 24}
         poll = await self.create(messages, {"poll": question})

@@ -40,6 +40,7 @@ MESSAGE_MENU = CHANNEL, menu("[data-timeline] article")
 MEMBER_MENU = CHANNEL, menu("[data-timeline] article [data-user]")
 CHANNEL_MENU = CHANNEL, menu("nav a[href$='/{channel}']")
 THREAD_MENU = CHANNEL, menu("nav a[href*='/{thread}']")
+PAGE = "[data-timeline] article:has([data-page])"
 SEARCH_BOX = CHANNEL, click("Search")
 
 
@@ -63,6 +64,7 @@ SCREENS: dict[str, tuple[Step, ...]] = {
     "popup suggested members": (CHANNEL, write("@m")),
     "popup suggested channels": (CHANNEL, write("#c")),
     "popup suggested emoji": (CHANNEL, write(":em")),
+    "popup canned replies": (CHANNEL, write("/reply ")),
     "popup message menu": MESSAGE_MENU,
     "popup member menu": MEMBER_MENU,
     "popup member roles": (*MEMBER_MENU, click("Roles")),
@@ -102,6 +104,8 @@ SCREENS: dict[str, tuple[Step, ...]] = {
     "dialog folder": (CHANNEL, menu("[aria-label^='Folder']"), click("Folder settings")),
     "dialog remind": (*MESSAGE_MENU, click("Remind me")),
     "dialog poll": (CHANNEL, click("Upload or create"), click("Create poll")),
+    "dialog pageHistory": (CHANNEL, click("History")),
+    "dialog sharePage": (CHANNEL, menu(PAGE), click("More"), click("Page editors")),
     "dialog voters": (CHANNEL, click(r"\d+ votes")),
     "dialog reactors": (*MESSAGE_MENU, click("View reactions")),
     "dialog forward": (*MESSAGE_MENU, click("Forward")),

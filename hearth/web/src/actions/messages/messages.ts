@@ -22,6 +22,7 @@ import { afterCrowd, command, connection } from "../users/session.ts";
 import type { AttachmentRequest } from "../../core/api/schema.ts";
 import { whenIdle } from "../../core/time/idle.ts";
 import { emojiPath, isQueued, queueReaction, requestDurably } from "./unfinished.ts";
+import { PAGE_CHANGED } from "../../core/api/schema.ts";
 
 /** Maximum pages that bring a loaded part up to date. If more are missing, only the newest are loaded. */
 const MOST_PAGES = 4;
@@ -178,10 +179,23 @@ export async function getMessage(channelId: Id, messageId: Id): Promise<Message>
   return found;
 }
 
-export async function edit(message: Message, content: string, consent: boolean): Promise<void> {
+/** Change a message's text. The server refuses it if a page has moved on from `versionId`. */
+export async function edit(message: Message, content: string, consent: boolean, versionId = message.page?.version_id): Promise<void> {
+  // An FAQ's post is rarely written to, so it is usually archived.
+  if (message.page && channels[message.channel_id]?.thread_metadata?.archived) {
+    const { changeThread } = await import("../threads/threads.ts");
+    await changeThread(message.channel_id, { archived: false });
+  }
   const named = await nameAllEmoji(content, channels[message.channel_id]?.guild_id);
-  const edited = await requestDurably<Message>("PATCH", path(message), { body: { content: named, archive_consent: consent }, editedAt: message.edited_timestamp ?? null });
-  if (edited) apply("MESSAGE_UPDATE", edited);
+  const body = { content: named, archive_consent: consent, page_version_id: versionId };
+  try {
+    const edited = await requestDurably<Message>("PATCH", path(message), { body, editedAt: message.edited_timestamp ?? null });
+    if (edited) apply("MESSAGE_UPDATE", edited);
+  } catch (error) {
+    // The event of the other edit may not have arrived.
+    if (error instanceof Refusal && error.code === PAGE_CHANGED) apply("MESSAGE_UPDATE", await request<Message>("GET", path(message)));
+    throw error;
+  }
 }
 
 /** Keep only the given attachments of a message, with their new descriptions and spoiler marks. */

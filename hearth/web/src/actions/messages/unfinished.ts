@@ -37,7 +37,7 @@ interface Reaction {
 interface Change {
   id: string;
   method: "PUT" | "PATCH" | "DELETE";
-  body?: { content?: string; archive_consent?: boolean; answer_ids?: unknown[] };
+  body?: { content?: string; archive_consent?: boolean; page_version_id?: Id; answer_ids?: unknown[] };
   /** For an edit, when the message was edited before. */
   editedAt?: string | null;
   /** Set for a reaction that was made offline. The page shows it, and sends it however old it is. */

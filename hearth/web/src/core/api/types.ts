@@ -320,6 +320,8 @@ export interface Message {
   reactions?: Reaction[];
   /** The role that each reaction gives, if the message has a role menu. */
   reaction_roles?: { emoji: Emoji; role_id: Id }[];
+  /** Present on a shared page, which these roles may edit. */
+  page?: { role_ids: Id[]; version_id: Id; editor_id: Id; has_coauthors: boolean };
   pinned: boolean;
   flags: number;
   nonce?: string | number;

@@ -45,8 +45,9 @@ export function menuOf(message: Message, of: Channel, row: Element, pressed?: El
     copying.push({ text: words.copyText, icon: "copy", run: () => void copyWire(textOf(message), of.guild_id) });
   if (isEphemeral(message))
     return joinSections(copying, [{ text: words.dismiss, icon: "close", run: () => dismissMessage(message) }]);
-  const canReport = isWrittenByPerson(message) && message.author.id !== myId();
-  const report = () => openDialog({ kind: "report", guildId: of.guild_id, userId: message.author.id, message });
+  const writerId = message.page?.editor_id ?? message.author.id;
+  const canReport = isWrittenByPerson(message) && writerId !== myId();
+  const report = () => openDialog({ kind: "report", guildId: of.guild_id, userId: writerId, message });
   return joinSections(
     [
       ...(can.quick ? quickReactionItems(message, of, can.quick, () => can.react?.(row)) : []),
@@ -54,6 +55,7 @@ export function menuOf(message: Message, of: Channel, row: Element, pressed?: El
       ...messageAnswerItems(message, of),
       can.edit && { text: words.edit, icon: "pencil", run: can.edit },
       can.edit &&
+        message.author.id === myId() &&
         message.attachments.length > 0 && {
           text: words.editAttachments,
           icon: "clip",
@@ -89,6 +91,7 @@ export function menuOf(message: Message, of: Channel, row: Element, pressed?: El
         fold: "always",
         run: () => openDialog({ kind: "webhook", message }),
       },
+      can.share && { text: message.page ? words.pageEditors : words.makePage, icon: "document", fold: "always", run: can.share },
       roleMenuItem(message, of),
       ...(commandHooks()?.menu(3, message.id) ?? []),
     ],

@@ -40,6 +40,7 @@ const SOURCE_MESSAGE_DELETED = 1 << 3;
 
 const UnderMessage = lazy(() => import("../threads/UnderMessage.tsx"));
 const Poll = later(() => import("./polls/Poll.tsx"));
+const PageBar = later(() => import("./pages/PageBar.tsx"));
 const PollResult = later(() => import("./polls/Result.tsx"));
 const Undelivered = later(() => import("../imports/Undelivered.tsx"));
 
@@ -151,6 +152,7 @@ function Text(props: Place): JSX.Element {
   const text = createMemo(() => withLegend(content(), props.message.reaction_roles?.filter((one) => roles[guildId() ?? ""]?.[one.role_id])));
   return (
     <>
+      {props.message.page ? <PageBar message={props.message} channel={props.channel} /> : null}
       {text() ? <Markdown class={styles.text} text={text()} guildId={guildId()} /> : null}
       {more() ? (
         <MessageContext.Provider value={() => props.message}>

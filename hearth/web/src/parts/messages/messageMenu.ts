@@ -18,6 +18,7 @@ import { openPicker } from "./pickers/EmojiPickerHost.tsx";
 import { messageKey } from "./messageKeys.ts";
 import { hasReacted } from "./reactions/quickReactions.tsx";
 import { isLeaving, removeSoon } from "./undo.ts";
+import { memberOf } from "../../store/guilds/guilds.ts";
 
 /** The message whose deletion waits for a confirmation. */
 const [doomed, setDoomed] = createSignal<Message | null>(null);
@@ -43,6 +44,13 @@ export const hidesEmbeds = (message: Message) => Boolean(message.flags & Message
 
 export const isEditable = (message: Message): boolean => !(message.flags & MessageFlag.VOICE || message.poll || message.message_snapshots);
 
+/** An archived thread is no obstacle, because saving opens it again. */
+function canEditPage({ author, page }: Message, channel: Channel | undefined): boolean {
+  const roleIds = [channel?.guild_id, ...(memberOf(channel?.guild_id, myId())?.roles ?? [])];
+  const isEditor = author.id === myId() || Boolean(page?.role_ids.some((id) => roleIds.includes(id)));
+  return isEditor && may(channel, "SEND_MESSAGES") && may(channel, "READ_MESSAGE_HISTORY") && !isReadOnly(channel?.guild_id);
+}
+
 function ask(question: "askToPublish" | "askToEndPoll", message: Message): void {
   void attempt(async () => (await import("./copies/questions.ts"))[question](message));
 }
@@ -60,6 +68,8 @@ export interface MessageActions {
   publish?: () => void;
   endPoll?: () => void;
   edit?: () => void;
+  /** Asks which roles may edit it as a shared page. */
+  share?: () => void;
   pin?: () => void;
   /** Removes the embeds, or shows them again. */
   embeds?: () => void;
@@ -97,6 +107,12 @@ export function actionsOf(message: Message, of: Channel): MessageActions {
     found.thread = () => openDialog({ kind: "thread", channelId: of.id, message });
   }
   if (open && own && written && isEditable(message)) found.edit = () => void setEditing(message.channel_id, message.id);
+  if (message.page && canEditPage(message, channel)) found.edit = () => void setEditing(message.channel_id, message.id);
+  const guildId = of.guild_id;
+  const canShare = own ? may(channel, "SEND_MESSAGES") : message.page && may(channel, "MANAGE_MESSAGES");
+  if (open && guildId && canShare && written && isEditable(message) && message.bridge !== "inbound") {
+    found.share = () => openDialog({ kind: "sharePage", guildId, message });
+  }
   if (open && written && may(channel, "PIN_MESSAGES")) found.pin = () => void attempt(() => setPinned(message, !message.pinned));
   const { poll, flags } = message;
   const copiable = written && !poll && !(flags & MessageFlag.LOADING);

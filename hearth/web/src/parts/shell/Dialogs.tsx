@@ -47,6 +47,8 @@ import { ViewAs } from "../moderation/members/ViewAs.tsx";
 const EditChannelStatus = lazyForm(() => import("../voice/EditChannelStatus.tsx"));
 const EditVoiceRoom = lazyForm(() => import("../voice/EditVoiceRoom.tsx"));
 const StageTopic = lazyForm(() => import("../voice/StageTopic.tsx"));
+const SharePage = lazy(() => import("../messages/pages/SharePage.tsx"));
+const PageHistory = lazy(() => import("../messages/pages/PageHistory.tsx"));
 const Soundboard = lazy(() => import("../voice/soundboard/Soundboard.tsx"));
 
 /** Return the open dialog if it is of this kind. */
@@ -113,6 +115,8 @@ export default function Dialogs(): JSX.Element {
           {(asked) => <AboutWebhook message={asked.message} onClose={closeDialog} />}
         </Match>
         <Match when={of("roleMenu")} keyed>{(asked) => <RoleMenuOfMessage {...asked} onClose={closeDialog} />}</Match>
+        <Match when={of("sharePage")} keyed>{(asked) => <SharePage {...asked} onClose={closeDialog} />}</Match>
+        <Match when={of("pageHistory")} keyed>{(asked) => <PageHistory {...asked} onClose={closeDialog} />}</Match>
         <Match when={of("poll")}>{(asked) => <NewPoll channelId={asked().channelId} onClose={closeDialog} />}</Match>
         <Match when={of("voters")}>{(asked) => <Voters message={asked().message} onClose={closeDialog} />}</Match>
         <Match when={of("forward")}>{(asked) => <Forward messages={asked().messages} onDone={asked().onDone} onClose={closeDialog} />}</Match>

@@ -35,6 +35,8 @@ export type Asked =
   | { kind: "remind"; message: Message }
   | { kind: "webhook"; message: Message }
   | { kind: "roleMenu"; guildId: Id; message: Message }
+  | { kind: "sharePage"; guildId: Id; message: Message }
+  | { kind: "pageHistory"; message: Message }
   | { kind: "poll"; channelId: Id }
   | { kind: "voters"; message: Message }
   | { kind: "forward"; messages: Message[]; onDone?: () => void }

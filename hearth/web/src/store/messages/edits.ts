@@ -9,6 +9,8 @@ import { editing, setEditing } from "./targets.ts";
 interface UnsavedEdit {
   channelId: Id;
   text: string;
+  /** The version of a shared page that the text started from. */
+  base?: { versionId: Id; text: string };
 }
 
 const storagePrefix = () => `edit.${myId()}.`;

@@ -263,6 +263,7 @@ export const reducers: Reducers = {
       Object.assign(message, rest, d.poll && { poll: withVotes(d.poll, message.poll) });
       // A whole message without the field has lost its role menu.
       if (d.author && !d.reaction_roles) delete message.reaction_roles;
+      if (d.author && !d.page) delete message.page;
     });
   },
   MESSAGE_DELETE: (d: { id: Id; channel_id: Id }) => remove(d.channel_id, [d.id]),

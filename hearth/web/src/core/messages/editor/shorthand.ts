@@ -12,8 +12,14 @@ const TEXT_COMMANDS = {
 type TextCommand = keyof typeof TEXT_COMMANDS;
 const MODERATOR_COMMANDS = ["ban", "kick", "timeout", "purge"] as const;
 export type ModeratorCommand = (typeof MODERATOR_COMMANDS)[number];
-export type BuiltinCommand = TextCommand | "nick" | "thread" | ModeratorCommand;
-export const BUILTIN_COMMANDS = [...Object.keys(TEXT_COMMANDS), "nick", "thread", ...MODERATOR_COMMANDS] as BuiltinCommand[];
+export type BuiltinCommand = TextCommand | "nick" | "thread" | "reply" | ModeratorCommand;
+export const BUILTIN_COMMANDS = [
+  ...Object.keys(TEXT_COMMANDS),
+  "nick",
+  "thread",
+  "reply",
+  ...MODERATOR_COMMANDS,
+] as BuiltinCommand[];
 
 export interface MessageIntent {
   content: string;

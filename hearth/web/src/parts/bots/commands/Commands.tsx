@@ -15,7 +15,7 @@ import { replyingTo } from "../../../store/messages/targets.ts";
 import { session } from "../../../store/users/session.ts";
 import { Flame } from "../../../ui/Icon.tsx";
 import type { MenuItem } from "../../../ui/Menu.tsx";
-import { say } from "../../../ui/toast.tsx";
+import { attempt, say } from "../../../ui/toast.tsx";
 import { isAvailable } from "../../messages/composer/builtins.ts";
 import { Face } from "../../users/Face.tsx";
 import { CommandForm } from "./CommandForm.tsx";
@@ -23,6 +23,10 @@ import { commandHooks, type Hooks, setCommandHooks } from "./hooks.ts";
 import { List, navigation } from "./List.tsx";
 import { runFromMenu } from "./run.ts";
 import { backClosesSuggestions } from "../../../ui/back.ts";
+import { getMessage } from "../../../actions/messages/messages.ts";
+import type { PageSummaryObject } from "../../../core/api/schema.ts";
+import { pages as pageWords } from "../../../i18n/pages.ts";
+import { createCannedReplies, findByTitle } from "../../messages/pages/cannedReplies.ts";
 
 /** Longest wait before changed commands load again. The wait is random, so that the members of a community do not all ask at once. */
 const SPREAD_MS = 2000;
@@ -71,9 +75,11 @@ export default function Commands(props: Props): JSX.Element {
   const [focused, setFocused] = createSignal(document.activeElement === props.area());
   const typed = () => props.text.slice(1);
   const listing = createMemo(() => props.text.startsWith("/") && !dismissed() && !draft() && focused());
+  const pages = createCannedReplies(props.channel, listing);
+  const isOffered = (name: BuiltinCommand) => (name === "reply" ? pages().length > 0 : isAvailable(name, props.channel));
   const builtin = createMemo(() => {
     const name = builtinIn(props.text);
-    return name && isAvailable(name, props.channel) ? name : undefined;
+    return name && isOffered(name) ? name : undefined;
   });
   /** The built-in command that was chosen in the list. A bot's command of the same name then doesn't replace it. */
   const [chosenBuiltin, setChosenBuiltin] = createSignal<BuiltinCommand>();
@@ -83,13 +89,30 @@ export default function Commands(props: Props): JSX.Element {
   const found = createMemo(() => (wanted() ? search(slash(), typed(), botName) : []));
   const rows = createMemo((): Row[] => {
     if (!listing()) return [];
-    const builtins = BUILTIN_COMMANDS.filter((name) => name.startsWith(typed()) && isAvailable(name, props.channel));
+    const builtins = BUILTIN_COMMANDS.filter((name) => name.startsWith(typed()) && isOffered(name));
     const builtinFirst = builtin() && !found().some((entry) => entry.label === typed());
     return builtinFirst ? [...builtins, ...found()] : [...found(), ...builtins];
   });
   // "/s" marks sarcasm, so Enter must not turn it into /shrug.
   const list = navigation(rows, () => (isBuiltin(rows()[0]) && (typed().length < 2 || waiting()) ? -1 : 0));
-  backClosesSuggestions(() => rows().length || waiting(), () => setDismissed(true));
+  const isPickingPage = () => listing() && builtin() === "reply" && !rows().length;
+  const pageRows = createMemo(() => (isPickingPage() ? findByTitle(pages(), typed().slice("reply".length)) : []));
+  const pageList = navigation(pageRows, () => 0);
+  const insertPage = (page: PageSummaryObject) => {
+    const source = props.text;
+    void attempt(async () => {
+      const { content } = await getMessage(page.channel_id, page.message_id);
+      if (props.text === source) props.write(content);
+    });
+  };
+  const handlePageKey = (event: KeyboardEvent) => {
+    const page = pageList.current();
+    if (event.key === "Escape") setDismissed(true);
+    else if (page && ["Enter", "Tab"].includes(event.key) && !event.shiftKey) insertPage(page);
+    else return pageList.move(event);
+    return true;
+  };
+  backClosesSuggestions(() => rows().length || waiting() || isPickingPage(), () => setDismissed(true));
   const ownerOf = (row: Row) => (isBuiltin(row) ? editor.builtIn : botName(row.botId));
   const hasBotRows = () => rows().some((row) => !isBuiltin(row));
   /** Only search results mix their owners. The whole list has a heading for each. */
@@ -126,9 +149,10 @@ export default function Commands(props: Props): JSX.Element {
   );
 
   const hooks: Hooks = {
-    highlighted: () => list.highlighted(),
+    highlighted: () => list.highlighted() ?? pageList.highlighted(),
     filling: () => draft() !== undefined,
     key(event) {
+      if (isPickingPage()) return handlePageKey(event);
       if (!rows().length && !waiting()) return false;
       const entry = list.current() ?? (event.key === "Tab" ? rows()[0] : undefined);
       const isComplete = entry === typed() && ["shrug", "tableflip", "unflip"].includes(typed());
@@ -143,6 +167,12 @@ export default function Commands(props: Props): JSX.Element {
       return true;
     },
     refuses() {
+      if (builtin() === "reply") {
+        // The command isn't a message. Its list opens again instead.
+        setDismissed(false);
+        props.area()?.focus();
+        return true;
+      }
       const isTyped = (entry: Entry) => isNamedIn(entry, typed());
       const denied = props.text.startsWith("/") && !builtin() && !slash().some(isTyped) && known()?.entries.find(isTyped);
       if (denied) say(words.denied({ name: `/${labelOf(denied.command)}` }), true);
@@ -213,6 +243,18 @@ export default function Commands(props: Props): JSX.Element {
                 {ownerOf(entry)}
               </bdi>
             </>
+          )}
+        </List>
+      </Show>
+      <Show when={isPickingPage()}>
+        <List label={pageWords.reply.list} of={pageList} tabindex={0} status={pageRows().length ? undefined : pageWords.reply.none} onChoose={insertPage}>
+          {(page) => (
+            <span class="grow" data-lines>
+              <bdi class="cut">
+                <b>{page.title}</b>
+              </bdi>
+              <bdi class="soft small cut">#{page.channel_name}</bdi>
+            </span>
           )}
         </List>
       </Show>

@@ -1,4 +1,4 @@
-// A message while its author edits it. Enter saves the change, Escape cancels it.
+// A message while someone edits it. Enter saves the change, Escape cancels it.
 import { createRoot, createSignal, type JSX, onMount, Show } from "solid-js";
 import { edit } from "../../../actions/messages/messages.ts";
 import { withdrawEdit } from "../../../actions/messages/unfinished.ts";
@@ -18,11 +18,15 @@ import { attemptDelete } from "../messageMenu.ts";
 import { Editor } from "./Editor.tsx";
 import styles from "./MessageEditor.module.css";
 import type { EditorModel } from "./model.ts";
-import { maxMessageLength } from "../../../store/shell/serverConfig.ts";
+import { MAX_PAGE_LENGTH, maxMessageLength } from "../../../store/shell/serverConfig.ts";
 import { noteWriting, sawNotice } from "../../../store/community/notice.ts";
 import { EditedFiles } from "./EditedFiles.tsx";
 import { rescueOrphanedEdits } from "./orphanedEdits.ts";
 import { askToDiscard } from "../../../ui/Dialog.tsx";
+import { later } from "../../bots/AnswerHosts.tsx";
+import { myId } from "../../../store/users/session.ts";
+
+const Conflict = later(() => import("../pages/Conflict.tsx"));
 
 createRoot(rescueOrphanedEdits);
 
@@ -32,7 +36,11 @@ const attempted = new Set<string>();
 export function MessageEditor(props: { message: Message; onDone: () => void }): JSX.Element {
   const { id, channel_id: channelId, content: original } = props.message;
   const unsaved = () => unsavedEdits[id]?.text;
-  const text = () => unsaved() ?? original;
+  const latest = () => props.message.page && { versionId: props.message.page.version_id, text: props.message.content };
+  // A page follows the edits of others until the first keystroke.
+  const text = () => unsaved() ?? latest()?.text ?? original;
+  const base = () => unsavedEdits[id]?.base ?? latest();
+  const isOutdated = () => latest() && base()?.versionId !== latest()?.versionId && text().trim() !== props.message.content;
   // Text typed during a request can be saved before that request ends.
   const [runningSaves, setRunningSaves] = createSignal(0);
   const isSaving = () => runningSaves() > 0;
@@ -52,14 +60,14 @@ export function MessageEditor(props: { message: Message; onDone: () => void }): 
   }
 
   function cancel(): void {
-    if (!text().trim() || text() === original) close();
+    if (!text().trim() || text() === (base()?.text ?? original)) close();
     else askToDiscard(close);
   }
 
   async function save(): Promise<void> {
     const { message } = props;
     if (text().trim() === message.content) return close();
-    if (!text().trim() && !message.attachments.length && !message.sticker_items?.length) {
+    if (!text().trim() && !message.page && !message.attachments.length && !message.sticker_items?.length) {
       attemptDelete(message);
       return close();
     }
@@ -69,18 +77,24 @@ export function MessageEditor(props: { message: Message; onDone: () => void }): 
     const converts = emoticons() && convertEmoticons(original) === original;
     const content = (converts ? convertEmoticons(text()) : text()).trim();
     const count = Array.from(content).length;
-    if (count > maxMessageLength(message.content))
-      return say(composer.tooLong({ count, limit: maxMessageLength(message.content) }), true);
+    const limit = message.page ? MAX_PAGE_LENGTH : maxMessageLength(message.content);
+    if (count > limit) return say(composer.tooLong({ count, limit }), true);
     const submitted = unsaved();
     attempted.add(id);
     storeEdit(id, false);
-    await edit(message, content, consent).catch((error: unknown) => {
+    await edit(message, content, consent, base()?.versionId).catch((error: unknown) => {
       // An edit without a response stays stored with its request.
       storeEdit(id, !(error instanceof Refusal && error.status === 0) || unsaved() !== submitted);
       throw error;
     });
     // Text typed during the request is not saved yet.
     if (unsaved() === submitted) close();
+    else if (unsaved() !== undefined && message.page?.editor_id === myId()) continueFromLatest(text());
+  }
+
+  function continueFromLatest(value: string): void {
+    setUnsavedEdit(id, { channelId, text: value, base: latest() });
+    editor.textarea().focus();
   }
 
   function submit(): void {
@@ -115,7 +129,7 @@ export function MessageEditor(props: { message: Message; onDone: () => void }): 
         attributes={{ "data-edit": "", "aria-label": messages.editor.label }}
         onChange={(value) => {
           noteWriting(channelId, `edit.${id}`, unsaved() !== undefined, true);
-          setUnsavedEdit(id, { channelId, text: value });
+          setUnsavedEdit(id, { channelId, text: value, base: base() });
         }}
         onSubmit={submit}
         onKey={(event) => {
@@ -125,7 +139,10 @@ export function MessageEditor(props: { message: Message; onDone: () => void }): 
           return event.key === "Escape";
         }}
       />
-      <Show when={props.message.attachments.length}>
+      <Show when={!isSaving() && isOutdated() && base()}>
+        {(started) => <Conflict message={props.message} base={started().text} typed={text()} onContinue={continueFromLatest} />}
+      </Show>
+      <Show when={props.message.attachments.length && props.message.author.id === myId()}>
         <EditedFiles message={props.message} />
       </Show>
       <p class={styles.actions} onMouseDown={keepFocus}>

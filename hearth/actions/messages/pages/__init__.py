@@ -1,0 +1,1 @@
+"""Shared pages, which several people edit."""

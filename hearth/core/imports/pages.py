@@ -1,0 +1,32 @@
+"""Converts shared pages and their versions to and from the export format."""
+
+from collections.abc import Iterator, Mapping, Sequence
+
+from hearth.core.imports.foreign import ForeignPage, ForeignPageVersion, ForeignUser
+from hearth.core.messages.pages import MAX_PAGE_VERSIONS, PageVersion, SharedPage
+
+
+def serialize_page(
+    page: SharedPage, versions: Sequence[PageVersion], users: Mapping[int, ForeignUser]
+) -> ForeignPage:
+    """Return a page with its earlier versions."""
+    return ForeignPage(
+        roles=list(page.role_ids),
+        version_id=page.version_id,
+        widened_id=page.widened_id,
+        editor=users[page.editor_id],
+        editors=[users[id] for id in page.editor_ids],
+        versions=[
+            ForeignPageVersion(id=each.id, author=users[each.author_id], content=each.content)
+            for each in versions
+            if each.id != page.version_id
+        ],
+    )
+
+
+def page_users(page: ForeignPage) -> Iterator[ForeignUser]:
+    """Yield every user that a foreign page references."""
+    yield page.editor
+    yield from page.editors
+    for version in page.versions[-MAX_PAGE_VERSIONS:]:
+        yield version.author
