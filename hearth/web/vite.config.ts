@@ -35,7 +35,7 @@ function precompressed(): Plugin {
 }
 
 /** Files that the client can do without while there is no server, or while transfers take all connections. */
-const LATER = /\.(wasm|bin|txt)$|^assets\/(prism|twemoji)-|^assets\/inter-(?!latin-wght)|^(badge|icon)-(?!192)/;
+const LATER = /\.(wasm|bin|txt)$|^assets\/(prism|twemoji|math)-|^assets\/inter-(?!latin-wght)|^(badge|icon)-(?!192)/;
 
 const TRANSLATION = new RegExp(`^/assets/(${LANGUAGES.join("|")})-`);
 const CONSTANTS = { LANGUAGES: JSON.stringify(["en", ...LANGUAGES]) };

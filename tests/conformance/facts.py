@@ -18,6 +18,8 @@ EXTRA_FIELDS = {
     "MessageResponse": {"guild_id", "member"},
     "GuildIncomingWebhookResponse": {"last_used_at"},  # Hearth's own
     "GuildIncidentsDataResponse": {"raid_detected_at"},
+    "GuildResponse": {"issue_url"},  # Hearth's own
+    "GuildWithCountsResponse": {"issue_url"},
     "GuildMemberResponse": {"holds"},  # Hearth's own
     "GuildTemplateChannelResponse": {"exact_type", "link_previews"},  # Hearth's own
     "ChannelFollowerWebhookResponse": {"last_used_at"},

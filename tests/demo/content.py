@@ -100,12 +100,24 @@ EVENING = (
     ("wombat", "That sunset deserves a thread"),
 )
 
+TECHNICAL = (
+    "| Glaze | Cone | Firing time | Result | Notes |\n|---|:-:|--:|---|---|\n"
+    "| **Celadon** | 10 | 11 h | ||cracked|| | See #1234 |\n"
+    "| Tenmoku | 9 | 9.5 h | glossy | `hold|cool` |\n| 志野 | 10 | 14 h |",
+    "- [x] Load the kiln\n- [ ] Fire it\n  - [ ] Watch the cones",
+    "A pot shrinks by $`s = 1 - \\sqrt[3]{V_1 / V_0}`$.\n"
+    "```math\nQ = \\int_0^t \\frac{k A \\, \\Delta T}{d} \\, dt\n```",
+    "```\n" + "kiln.controller.schedule: the temperature rose faster than planned\n" * 24 + "```",
+)
+"""A table, tasks, math and folded code."""
+
 FORMATTING = (
     "# Heading\n## Smaller\n-# Subtext\n**bold** *italic* __underline__ ~~gone~~ `code`",
     "> A quote\n\n3. third\n4. fourth\n  - nested\n\nsnake_case_name, 2 * 3 * 4, ¯\\_(ツ)_/¯",
     "```py\ndef roll(sides: int = 20) -> int:\n    return random.randint(1, sides)\n```",
     "[The rules](https://example.org/rules) and <https://example.org/no-preview>",
     "$moon 👩🏽‍🚀 🏳️‍🌈",
+    *(text.replace("$", "$$") for text in TECHNICAL),
     "A" * 300,
     "<b>HTML stays text</b> & so does <script>alert(1)</script>",
 )

@@ -19,6 +19,9 @@ VerificationLevel = Literal[0, 1, 2, 3, 4]
 ContentFilterLevel = Literal[0, 1, 2]
 NotificationLevel = Literal[0, 1]
 AfkTimeout = Literal[60, 300, 900, 1800, 3600]
+IssueUrl = Annotated[
+    str, Meta(max_length=300, pattern=r"^https?://[^\s/?#@{}\\]+/\S*\{number\}\S*\Z")
+]
 Locale = Literal[
     "ar", "bg", "cs", "da", "de", "el", "en-GB", "en-US", "es-419", "es-ES", "fi", "fr", "he",
     "hi", "hr", "hu", "id", "it", "ja", "ko", "lt", "nl", "no", "pl", "pt-BR", "ro", "ru",
@@ -64,6 +67,8 @@ class GuildPatch(Form, kw_only=True):
     public_updates_channel_id: Snowflake | UnsetType | None = UNSET
     safety_alerts_channel_id: Snowflake | UnsetType | None = UNSET
     premium_progress_bar_enabled: bool | UnsetType | None = UNSET
+    issue_url: IssueUrl | UnsetType | None = UNSET
+    """The target of `#1234` in messages, with `{number}` in its path. A Hearth extension."""
     features: Annotated[list[str | None], Meta(max_length=1521)] | UnsetType | None = UNSET
     owner_id: Snowflake | UnsetType = UNSET
     icon: str | UnsetType | None = UNSET

@@ -41,6 +41,7 @@ GUILD_SETTINGS = (
     Setting("afk_timeout"),
     Setting("system_channel_flags"),
     Setting("premium_progress_bar_enabled", in_templates=False),
+    Setting("issue_url", in_templates=False),
 )
 """The plain settings of guilds. docs/develop/recipes.md has the steps for a new one."""
 
@@ -99,6 +100,8 @@ class Guild(Struct, frozen=True, gc=False, kw_only=True):
     contact_channel_id: int | None = None
     """Where members open private threads with the role `contact_role_id`."""
     contact_role_id: int | None = None
+    issue_url: str | None = None
+    """The target of `#1234` in messages, with `{number}` in place of the digits."""
 
 
 class MemberSummary(Struct, frozen=True, gc=False, array_like=True):
@@ -309,6 +312,7 @@ class GuildObject(Struct, gc=False, kw_only=True):
     contact_channel_id: str | UnsetType = UNSET
     """Present if members can contact the moderators. A Hearth extension, like the next field."""
     contact_role_id: str | UnsetType = UNSET
+    issue_url: str | UnsetType = UNSET
 
 
 def _optional_id(value: int | None) -> str | None:
@@ -364,6 +368,7 @@ def guild_object(snapshot: Snapshot, *, with_counts: bool = False) -> GuildObjec
         home_header=guild.home_header,
         vanity_url_code=guild.vanity_code,
         incidents_data=incidents_object(guild),
+        issue_url=guild.issue_url or UNSET,
         approximate_member_count=snapshot.member_count if with_counts else UNSET,
         approximate_presence_count=snapshot.online_count if with_counts else UNSET,
         contact_channel_id=_optional_id(guild.contact_channel_id) or UNSET,

@@ -135,6 +135,8 @@ class ArchiveTexts(Struct, frozen=True, gc=False, kw_only=True):
     edited: str
     shared_page: str
     poll: str
+    show_more: str
+    show_less: str
     bot: str
     user: str
     role: str

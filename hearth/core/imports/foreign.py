@@ -217,6 +217,7 @@ class ForeignGuild(Struct, kw_only=True, omit_defaults=True):
     raid_limit: int | None = None
     default_message_notifications: int = 1
     preferred_locale: str = "en-US"
+    issue_url: str | None = None
     roles: list[ForeignRole] = []
     channels: list[ForeignChannel] = []
     emojis: list[ForeignEmoji] = []

@@ -106,6 +106,9 @@ def _imported_values(
                 values[name] = value
             case inspect.IntType(ge=int(minimum), le=int(maximum)):
                 values[name] = clamp(value, minimum, maximum)
+            case inspect.StrType(max_length=int(maximum), pattern=str(pattern)):
+                if len(value) <= maximum and re.search(pattern, value):
+                    values[name] = value
             case inspect.StrType(max_length=int(maximum)):
                 values[name] = losses.clean_text(
                     value, max_lengths.get(name, maximum), foreign.name

@@ -242,10 +242,15 @@ class Message(Struct, frozen=True, gc=False, cache_hash=True, array_like=True, k
         return self.content or extract_component_text(self.components)
 
     @property
+    def is_copy(self) -> bool:
+        """Return whether this is a forward, or comes from a followed channel."""
+        return bool(self.flags & _COPY_FLAGS)
+
+    @property
     def shows_referenced(self) -> bool:
         """Return whether readers also get the message that this one refers to."""
         return self.reference is not None and not (
-            self.type in _BARE_REFERENCE_TYPES or self.flags & _COPY_FLAGS
+            self.type in _BARE_REFERENCE_TYPES or self.is_copy
         )
 
 

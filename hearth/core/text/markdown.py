@@ -11,9 +11,12 @@ from functools import cached_property, lru_cache
 from typing import Literal, NamedTuple, Self, cast
 from unicodedata import category
 
+from hearth.core.text.markdown_tables import Table, find_table
+
 TokenKind = Literal[
     "text", "code", "url", "target", "language", "bullet", "break", "spoiler", "spoiler_end",
     "user", "role", "everyone", "channel", "time", "emoji", "command", "page", "open", "close",
+    "table", "table_end", "separator", "task", "issue",
 ]  # fmt: skip
 
 
@@ -21,7 +24,7 @@ class MarkdownToken(NamedTuple):
     """A piece of a string.
 
     A `target` is the URL behind a link's label, a `language` precedes a code block, and a `break`
-    ends a block.
+    ends a block or a table's row. A `separator` stands between two cells. Math is `code`.
 
     `text` is an ID for mentions, seconds and style for a time, and otherwise what is written.
     """
@@ -42,19 +45,25 @@ URL_ENDS = (
 _MAX_TRIMMED = 16
 """Maximum punctuation marks that are removed from the end of a bare URL."""
 
+OPEN_TASK, DONE_TASK = "☐ ", "☑ "
+"""The texts of a `task`."""
+
 _BREAK = MarkdownToken("break")
 _PAIRS = {"|": ("||",), "*": ("**", "*"), "_": ("__", "_"), "~": ("~~",)}
 
-_SPECIAL = re.compile(r"[\\`<\[|*_~/@\n]")
+_SPECIAL = re.compile(r"[\\`<\[|*_~/@#\n]")
 _LINE = re.compile(
     r"(?P<mark>#{1,3}|-#|(?P<indent> *+)(?P<bullet>[-*]|[0-9]{1,9}\.)) ++(?P<text>\S.*)\n?"
 )
+_TASK = re.compile(r"\[([ xX])\] ++(?=\S)")
 _INDENT = re.compile(r" ++(?=(?:[-*]|[0-9]{1,9}\.) ++\S)")
 _QUOTE = re.compile(r" *+>>> (?P<rest>(?s:.*))|(?: *+> .*\n?)++")
 _QUOTE_PREFIX = re.compile(r"^ *+> ", re.MULTILINE)
 _LANGUAGE = re.compile(r"([\w+#.-]{0,24})\n++(?=.)", re.ASCII)
 _SHRUG = r"¯\_(ツ)_/¯"
-_STOP = re.compile(r"\\[!-/:-@\[-`{-~]|[`<@\[*_¯]|\|\||~~|https?://|^[-#> 0-9]", re.MULTILINE)
+_STOP = re.compile(
+    r"\\[!-/:-@\[-`{-~]|[`<@\[*_¯]|\|\||~~|\$`|#[1-9]|https?://|^[-#>| 0-9]", re.MULTILINE
+)
 _MARK_STOPS = {pair: re.compile(rf"[\\`{pair}]") for pair in _PAIRS}
 _RUN = re.compile(r"\*+|_+|~+")
 _TAG = re.compile(
@@ -65,6 +74,12 @@ _TAG = re.compile(
     re.VERBOSE,
 )
 _EVERYONE = re.compile("@(?:everyone|here)")
+_ISSUE = re.compile(
+    r"(?<![\w&#/<\xc0-\u1fff])(?<!color:)(?<!color: )"
+    r"#[1-9](?:[0-9]{6}|[0-9]{0,4})(?![\w\xc0-\u1fff\ufe0f\u20e3])",
+    re.ASCII,
+)
+"""Six or eight digits are a color."""
 _ANGLED = re.compile(r"<((?:https?://|mailto:)[^\s<>]{1,2000}+)>")
 _BARE = re.compile(rf"(?<![A-Za-z0-9_])https?://[^{URL_ENDS}]{{1,2000}}")
 _MASKED = re.compile(
@@ -96,8 +111,8 @@ def _parse(source: str) -> tuple[MarkdownToken, ...]:
 def parse_styled(source: str, *, inline: bool = False) -> list[MarkdownToken]:
     """Like `parse`, but with `open` and `close` around each nested part, and a final `close`.
 
-    The text of `open` is the mark, such as `**`, `>` or `[`. An emoji keeps its whole tag.
-    With `inline`, as in a title, the marks of blocks are ordinary text.
+    The text of `open` is the mark, such as `**`, `>` or `[`, or a cell's alignment. An emoji keeps
+    its whole tag. With `inline`, as in a title, the marks of blocks are ordinary text.
     """
     tokens: list[MarkdownToken] = []
     parser = _InlineParser if inline else _StyledParser
@@ -182,10 +197,13 @@ class _Parser:
         return close + 3 + source.startswith("\n", close + 3)
 
     def _read_block(self, at: int) -> int:
-        """Read a quote, heading or list item; return its end, or 0 if none starts here."""
+        """Read a table, quote, heading or list item; return its end, or 0 if none starts here."""
         source = self._source
         if self._depth >= MAX_DEPTH:
             return 0
+        if source[at] == "|":
+            table = find_table(source, at)
+            return self._read_table(table) if table else 0
         if not self._quoted and (quote := _QUOTE.match(source, at)):
             inner = quote["rest"]
             if inner is None:
@@ -194,9 +212,13 @@ class _Parser:
             return quote.end()
         if (line := _LINE.match(source, at)) is None:
             return 0
+        text = line["text"]
         if line["bullet"]:
             self._out.append(MarkdownToken("bullet", f"{line['bullet']} "))
-        self._nested(line["text"], "-" if line["bullet"] else line["mark"]).read()
+        if line["bullet"] and (task := _TASK.match(text)):
+            self._out.append(MarkdownToken("task", OPEN_TASK if task[1] == " " else DONE_TASK))
+            text = text[task.end() :]
+        self._nested(text, "-" if line["bullet"] else line["mark"]).read()
         end = line.end()
         while line["bullet"] and (indent := _INDENT.match(source, end)):
             if len(indent[0]) <= len(line["indent"]):
@@ -204,6 +226,18 @@ class _Parser:
             inner, end = self._prefixed_lines(end, indent[0])
             self._nested(inner, "-").read(starts_line=True)
         return end
+
+    def _read_table(self, table: Table) -> int:
+        out = self._out
+        out.append(MarkdownToken("table"))
+        for row in table.rows:
+            for column, cell in enumerate(row):
+                if column:
+                    out.append(MarkdownToken("separator", " · "))
+                self._nested(cell, table.alignments[column]).read()
+            out.append(_BREAK)
+        out.append(MarkdownToken("table_end"))
+        return table.end
 
     def _prefixed_lines(self, at: int, prefix: str) -> tuple[str, int]:
         """Return the next lines that start with `prefix`, without it, and their end."""
@@ -229,6 +263,11 @@ class _Parser:
         if first == "`" and (code := self._find_code_span(at)):
             out.append(MarkdownToken("code", re.sub(r"^ (?=`)|(?<=`) \Z", "", source[code[0]])))
             return code[1]
+        if first == "$":
+            return self._read_math(at)
+        if first == "#" and not linked and (issue := _ISSUE.match(source, at)):
+            out.append(MarkdownToken("issue", issue[0]))
+            return issue.end()
         if first == "@" and (everyone := _EVERYONE.match(source, at)):
             out.append(MarkdownToken("everyone", everyone[0]))
             return everyone.end()
@@ -238,6 +277,15 @@ class _Parser:
             out.append(MarkdownToken(kind, tag[group]))
             return tag.end()
         return 0 if linked else self._read_link(at)
+
+    def _read_math(self, at: int) -> int:
+        """Read a code span between dollar signs, which the client typesets."""
+        source = self._source
+        code = None if source.startswith("``", at + 1) else self._find_code_span(at + 1)
+        if code is None or not source.startswith("$", code[1]):
+            return 0
+        self._out.append(MarkdownToken("code", source[code[0]]))
+        return code[1] + 1
 
     def _read_link(self, at: int) -> int:
         source, out = self._source, self._out

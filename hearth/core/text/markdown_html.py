@@ -8,14 +8,19 @@ from typing import NamedTuple
 
 from hearth.core.i18n.texts import Translations
 from hearth.core.text.highlighting import highlight
-from hearth.core.text.markdown import MarkdownToken, parse_styled
+from hearth.core.text.markdown import DONE_TASK, MarkdownToken, parse_styled
 from hearth.core.text.markup import Markup, fill, join, lines, tag
 from hearth.core.text.references import PageLink, Reference, parse_link
 from hearth.core.text.shortcodes import replace_shortcodes
 from hearth.core.text.unicode import normalize, unicode_pattern
 
+FOLDED_LINES = 15
+"""A longer code block shows only so many lines at first. The stylesheet has their height."""
+
 _STYLES = {"**": "strong", "*": "em", "_": "em", "__": "u", "~~": "s"}
 _BLOCKS = {">": "blockquote", "#": "h2", "##": "h3", "###": "h4", "-#": "small"}
+
+_HEADINGS = "#", "##", "###"
 
 _EMOJI = re.compile(r"(<a?:[A-Za-z0-9_]{1,32}:[0-9]{1,20}>)")
 _URL_LIKE = re.compile(
@@ -35,7 +40,8 @@ class Fragment(NamedTuple):
 class HtmlRenderer(NamedTuple):
     """Renders texts that may mention `names`, and refer to the pages in `links`.
 
-    Feeds drop spoilers and highlighting, because they have no CSS.
+    Feeds drop spoilers and highlighting, because they have no CSS. Math stays TeX, because
+    typesetting it takes a script.
     """
 
     texts: Translations
@@ -44,6 +50,7 @@ class HtmlRenderer(NamedTuple):
     drops_spoilers: bool = False
     links: Mapping[str, PageLink] = {}
     in_link: bool = False
+    issue_url: str | None = None
 
     def render(self, source: str, *, inline: bool = False) -> Fragment:
         """Return a text as HTML and as plain text."""
@@ -88,10 +95,15 @@ class HtmlRenderer(NamedTuple):
         for kind, text in tokens:
             if kind == "close":
                 break
-            if kind == "bullet" or (kind == "open" and text in _BLOCKS):
+            if kind in ("bullet", "table") or (kind == "open" and text in _BLOCKS):
                 _drop_line_break(parts)
             if kind == "bullet":
                 parts.append(Fragment("", f"\n{text}", text))
+            elif kind == "task":
+                item = parts.pop()
+                parts.append(Fragment(_task_box(text), item.text + text, item.bullet))
+            elif kind == "table":
+                parts.append(self._table(tokens))
             elif kind == "open" and text == "-":
                 item, inner = parts.pop(), self._read(tokens)
                 html = join(item.html, inner.html)
@@ -101,17 +113,44 @@ class HtmlRenderer(NamedTuple):
                 url = next(tokens).text
                 parts.append(label if self.in_link else self.link(label, url))
             elif kind == "open":
-                parts.append(self._style(text, self._read(tokens)))
+                inside = self._replace(issue_url=None) if text in _HEADINGS else self
+                parts.append(self._style(text, inside._read(tokens)))
             elif kind == "language":
-                code = next(tokens).text.strip("\n")
-                html = code if self.drops_spoilers else highlight(code, text)
-                block = tag("pre", tag("code", html), dir="ltr", data_language=text or None)
-                parts.append(Fragment(block, f"\n{code}\n"))
+                parts.append(self._code_block(next(tokens).text.strip("\n"), language=text))
             elif kind not in ("break", "spoiler", "spoiler_end"):
                 parts.append(self._leaf(kind, text))
         if len(parts) == 1 and not parts[0].bullet:
             return parts[0]
         return Fragment(join(*_group_lists(parts)), "".join([part.text for part in parts]))
+
+    def _table(self, tokens: Iterator[MarkdownToken]) -> Fragment:
+        """Render the tokens up to the end of a table."""
+        rows, cells, texts = list[str](), list[str](), ["\n"]
+        for kind, text in tokens:
+            if kind == "table_end":
+                break
+            if kind == "open":
+                inner = self._read(tokens)
+                alignment = None if text == "start" else text
+                cells.append(tag("td" if rows else "th", inner.html, data_align=alignment))
+                texts.append(inner.text)
+            elif kind == "separator":
+                texts.append(text)
+            else:
+                rows.append(tag("tr", *cells))
+                cells.clear()
+                texts.append("\n")
+        return Fragment(tag("table", *rows, dir="auto", tabindex=0), "".join(texts))
+
+    def _code_block(self, code: str, language: str) -> Fragment:
+        html = code if self.drops_spoilers else highlight(code, language)
+        block = tag("pre", tag("code", html), dir="ltr", data_language=language or None)
+        if code.count("\n") >= FOLDED_LINES and not self.drops_spoilers:
+            # The code stays outside of `details`, so that it can be copied and scrolled as one.
+            strings = self.texts.archive
+            labels = tag("span", strings.show_more), tag("span", strings.show_less)
+            block = tag("div.fold", block, tag("details", tag("summary", *labels)))
+        return Fragment(block, f"\n{code}\n")
 
     def _style(self, mark: str, inner: Fragment) -> Fragment:
         if mark in _STYLES:
@@ -127,6 +166,10 @@ class HtmlRenderer(NamedTuple):
                 return Fragment(lines(text), text)
             case "code":
                 return Fragment(tag("code", text, dir="ltr"), text)
+            case "issue" if self.issue_url and not self.in_link:
+                return Fragment(_link(text, self.issue_url.replace("{number}", text[1:])), text)
+            case "issue":
+                return Fragment(join(text), text)
             case "url" if page := self._find_page(text):
                 return self._mention_page(page)
             case "url":
@@ -158,6 +201,10 @@ class HtmlRenderer(NamedTuple):
         formats = {"t": strings.time, "d": strings.day}
         text = moment.strftime(formats.get(style.lower(), f"{strings.day}, {strings.time}"))
         return Fragment(tag("time", text, datetime=moment.isoformat()), text)
+
+
+def _task_box(text: str) -> Markup:
+    return tag("span.task", text, data_done="" if text == DONE_TASK else None)
 
 
 def _drop_line_break(parts: list[Fragment]) -> None:

@@ -24,7 +24,9 @@ MAX_LABEL_LENGTH = 500
 _SPECIAL = re.compile(
     r"[\\*`~]|(?<![A-Za-z0-9])_|_(?![A-Za-z0-9])|\|(?=\|)|(?<=\|)\||<(?=[#:]|[at]:|id:|mailto:|/[^<>]*:|$)"
 )
-_BLOCK_START = re.compile(r"^( *(?:[0-9]{1,9}(?=\. )|(?=(?:#{1,3}|-#?|>|>>>) )))")
+_BLOCK_START = re.compile(
+    r"^(?: *(?:[0-9]{1,9}(?=\. )|(?=(?:#{1,3}|-#?|>|>>>) ))|(?=\| *:?-+:? *\|))"
+)
 _UNSAFE_IN_URL = re.compile(r"[\s<>`\\]")
 _ENDS_URL = re.compile(r"[.,:;!?]*\s")
 _WORD = re.compile(r"\w", re.ASCII)
@@ -40,7 +42,7 @@ class Span(Struct, frozen=True, gc=False):
 
 
 def write_line(spans: Iterable[Span]) -> str:
-    """Return one line in Markdown. Only a raw span can make it a heading, list item or quote."""
+    """Return one line in Markdown. Only a raw span can make it part of a block, such as a list."""
     normal = list(_normalize(spans))
     line = _write(normal, frozenset())
     if normal and normal[0].kind != "raw" and (start := _BLOCK_START.match(line)):

@@ -36,6 +36,7 @@ MARKDOWN = {
     "addresses": "https://a.example/%41 ",
     "quoted code": "> ```\n{\n",
     "lists": "- > # a\n  ",
+    "tables": "|a|b|\n|-|-|\n|#1|$`x`$|\n\n",
     "mentions": "<@1><#1><@&1><t:1:R>",
     "shortcodes": ":a::smile:",
     "combining marks": "a\u0301\u0316\u0301\u0316",

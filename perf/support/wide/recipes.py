@@ -5,9 +5,12 @@ from typing import Any
 from hearth.core.messages.limits import MAX_MESSAGE_LENGTH
 from hearth.core.messages.pages import MAX_PAGE_VERSIONS
 from perf.support.year_dataset import vocabulary
+from tests.demo.content import TECHNICAL
 from tests.support.growth.recipes import GROWTH_RECIPES
-from tests.support.sweeps.recipes import TEXT, after, result
+from tests.support.sweeps.recipes import after, result
 from tests.support.sweeps.tenant import Tenant
+
+MARKUP = {"content": "\n".join(TECHNICAL)}
 
 
 async def word(tenant: Tenant) -> str:
@@ -63,7 +66,7 @@ WIDE_RECIPES = {
     "promoted_bot": after(
         "bot", "add_guild_member_role", by="owner", user_id="{bot}", role_id="{top_role}"
     ),
-    "public_reply": result("create_message", TEXT, channel_id="{public_post}", file="files[0]"),
+    "public_reply": result("create_message", MARKUP, channel_id="{public_post}", file="files[0]"),
     "public_file": result(
         "get_message", pick="attachments.0", channel_id="{public_post}", message_id="{public_reply}"
     ),

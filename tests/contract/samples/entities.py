@@ -185,6 +185,7 @@ guild = Guild(
     public_updates_channel_id=CHANNEL,
     safety_alerts_channel_id=CHANNEL,
     premium_progress_bar_enabled=True,
+    issue_url="https://bugs.example/{number}",
     splash="s1",
     discovery_splash="s2",
     banner="b1",

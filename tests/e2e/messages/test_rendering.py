@@ -7,6 +7,7 @@ from datetime import UTC, datetime, timedelta
 
 from playwright.async_api import Browser, expect
 
+from tests.demo.content import TECHNICAL
 from tests.support.e2e.accessibility import Inspector
 from tests.support.e2e.browser import SENT_MESSAGES, WebUser
 from tests.support.harness import Client, Server
@@ -133,3 +134,28 @@ async def test_badges_and_times_stay_right_on_an_open_page(
     await expect(row).to_contain_text(re.compile("Yesterday.*22 hours ago"))
     await expect(page.locator("[data-composer]")).to_be_visible()
     assert bob.faults == []
+
+
+async def test_technical_markup_is_typeset_ticked_and_quoted(
+    server: Server, browser: Browser, clients: Clients
+) -> None:
+    bob, inspector = clients("bob"), Inspector()
+    _, channel = await find_general(bob)
+    for text in (*TECHNICAL, "$`{}^a_b\\sideset{_1^2}{}\\sum \\pmb{x}`$", "Ask @everyone"):
+        await post(bob, channel, text)
+    reader = await WebUser.open(browser, server, "bob")
+    page = reader.page
+    await reader.go("Den")
+    await expect(page.locator("math")).to_have_count(3)
+    await page.get_by_role("button", name="Show all 24 lines").click()
+    await page.get_by_role("button", name="Show less").click()
+    for name in ("Fire it", "Watch the cones"):
+        await page.get_by_role("checkbox", name=name).click()
+    await inspector.look(page, "technical markup")
+
+    await page.get_by_text("Ask").click(click_count=3, position={"x": 8, "y": 8})
+    await page.get_by_role("button", name="Quote").click()
+    await expect(page.locator("[data-composer]")).to_have_value("> Ask \\@everyone\n")
+    await page.reload()
+    await expect(page.get_by_role("checkbox", checked=True)).to_have_count(3)
+    assert inspector.faults + reader.faults == []

@@ -166,6 +166,7 @@ OTHER_NUMBERS = {
         *.MAX_TRACKED_MESSAGES *.MAX_LINKED_FEEDS *._TERMS_PER_TITLE
         *.MAX_EMPTY_ROWS *.MIN_SUSPICIOUS_ROWS *.MEMBERS_PER_SEARCH *.MAX_FEED_ENTRIES
         *.MAX_REMEMBERED_ENTRIES *.MAX_UNPROVEN_BURST *.github_markup.MAX_TABLE_CELLS
+        *.MAX_TABLE_COLUMNS
     """,
     "It bounds a backlog. Beyond it, work is dropped or a session starts over.": """
         *.MAX_KEYS *.MAX_PENDING_* *.MAX_QUEUED *.MAX_UNWRITTEN *.MAX_REVOKED *.MAX_RELAYED_PINGS

@@ -53,7 +53,7 @@ OTHER_COLUMNS = {
             rules_channel_id default_message_notifications preferred_locale nsfw_level splash
             public_updates_channel_id safety_alerts_channel_id premium_progress_bar_enabled banner
             discovery_splash home_header raid_counts_from_ms greeting_text greeting_channel_id
-            greeting_sender_id contact_channel_id contact_role_id
+            greeting_sender_id issue_url contact_channel_id contact_role_id
         """,
         "names an invite, which has its own row": "widget_code",
     },

@@ -65,6 +65,8 @@ def sample_value(setting: Setting, form: type[Struct], stored: type[Struct]) -> 
             candidates = [*reversed(choices)]
         case inspect.IntType(ge=minimum):
             candidates = [(minimum or 0) + 1, (minimum or 0) + 2]
+        case inspect.StrType(pattern=str()):
+            candidates = ["https://bugs.example/{number}"]
         case inspect.StrType():
             candidates = ["x"]
         case _:

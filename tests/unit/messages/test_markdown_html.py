@@ -1,17 +1,17 @@
 """Markdown becomes the HTML that the web client would display."""
 
 import random
-from xml.etree.ElementTree import XML
 
 import pytest
 
 from hearth.core.i18n.english import ENGLISH
 from hearth.core.text.markdown_html import HtmlRenderer
 from tests.support.call_count import count_calls
-from tests.support.javascript import map_in_node
+from tests.support.markdown_outline import client_outlines, server_outline
 from tests.support.sizes import size
 
-render = HtmlRenderer(ENGLISH, {1: "Ann"}).render
+RENDERER = HtmlRenderer(ENGLISH, {1: "Ann"}, issue_url="https://bugs.test/{number}")
+render = RENDERER.render
 
 PIECES = [
     "a", "я", " ", " ", "\n", "\n", "\n", "*", "**", "***", "_", "__", "~~", "||", "`", "```", "\\",
@@ -19,39 +19,12 @@ PIECES = [
     "[x *y*](https://a.test)", "<https://a.test/>", "<:e:1>", "<t:1:R>", "```py\n",
 ]  # fmt: skip
 
-CLIENT_OUTLINE = """(text) => (function outline(nodes) {
-    return nodes.map((node) => {
-        const { type, children } = node;
-        if (type === "text") return node.text;
-        if (type === "codeblock") return `{pre {code ${node.text}}}`;
-        const name = {
-            bold: "strong", italic: "em", underline: "u", strike: "s", quote: "blockquote",
-            subtext: "small", heading: `h${node.level + 1}`, link: "a", user: "bdi", emoji: "img",
-            list: node.ordered ? "ol" : "ul",
-        }[type] ?? type;
-        const items = node.items?.map((item) => `{li ${outline(item)}}`).join("");
-        const inner = items ?? node.text ?? outline(children ?? []);
-        if (type === "italic" && inner === " ") return inner;
-        return type === "spoiler" ? `{span {span ${inner}}}` : `{${name} ${inner}}`;
-    }).join("");
-})(client.parse(text))"""
-
-
-def outline(element):
-    if element.tag == "br":
-        return "\n"
-    if element.tag == "code":  # Highlighting isn't structure.
-        return f"{{code {''.join(element.itertext())}}}"
-    inner = (element.text or "") + "".join(outline(each) + (each.tail or "") for each in element)
-    return f"{{{element.tag} {'' if element.tag in ('bdi', 'time') else inner}}}"
-
 
 def test_the_structure_agrees_with_the_client():
     rng = random.Random(1)
     texts = ["".join(rng.choices(PIECES, k=rng.randint(1, 24))) for _ in range(size(3000, 100_000))]
-    trees = map_in_node(CLIENT_OUTLINE, texts, "messages/markup/markdown.ts")
-    for text, tree in zip(texts, trees, strict=True):
-        assert outline(XML(f"<p>{render(text).html}</p>")) == f"{{p {tree}}}", repr(text)
+    for text, outline in zip(texts, client_outlines(texts), strict=True):
+        assert server_outline(RENDERER, text) == outline, repr(text)
 
 
 @pytest.mark.parametrize(

@@ -89,6 +89,7 @@ async def render_messages(scope: ArchiveScope, public: Sequence[Message]) -> lis
                 edited_at_ms=message.edited_at_ms,
                 own_time_ms=message.own_time_ms,
                 hue=hue_of(message.author_id),
+                issue_url=None if message.is_copy else scope.snapshot.required_guild.issue_url,
                 reply_to=reply_to if reply_to and reply_to in authors else None,
                 source=source_links.get(message.id),
                 editor=editors.get(message.id),

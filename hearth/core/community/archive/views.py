@@ -21,6 +21,7 @@ class ArchivePart(Struct, frozen=True, gc=False):
     url: str = ""
     is_spoiler: bool = False
     embed: int = 0
+    issue_url: str | None = None
 
 
 class ArchiveChannel(Struct, kw_only=True):
@@ -68,6 +69,8 @@ class ArchiveMessage(Struct, kw_only=True):
     own_time_ms: int | None = None
     hue: int = 0
     """The author's color. Their ID stays off the page."""
+    issue_url: str | None = None
+    """The target of `#1234` in `text`."""
 
     @property
     def sent_at_ms(self) -> int:

@@ -94,7 +94,7 @@ def _render_group(renderer: HtmlRenderer, parts: Iterable[ArchivePart]) -> tuple
 def _render_part(renderer: HtmlRenderer, part: ArchivePart) -> Fragment:
     match part.kind:
         case "markdown" | "title":
-            inner = renderer._replace(in_link=True) if part.url else renderer
+            inner = renderer._replace(in_link=bool(part.url), issue_url=part.issue_url)
             result = inner.render(part.text, inline=part.kind == "title")
         case "question" | "answer":
             result = renderer.render_emojis(part.text)
@@ -119,7 +119,7 @@ class MessageView:
         self._message, self._texts, self._origin, self.path = message, texts, origin, path
         self._in_feed, self._base = in_feed, origin if in_feed else ""
         renderer = HtmlRenderer(texts, message.names, self._base, in_feed, message.links)
-        parts = [ArchivePart("markdown", message.text), *message.parts]
+        parts = [ArchivePart("markdown", message.text, issue_url=message.issue_url), *message.parts]
         self._content = render_parts(renderer, parts)
         self._sent_at = iso_time(message.sent_at_ms)
         # A cursor leads to a reply wherever the pages before it end.

@@ -247,6 +247,7 @@ export const audit = texts("audit", {
     unicode_emoji: "Emoji",
     explicit_content_filter: "Explicit media filter",
     system_channel_flags: "Welcome channel options",
+    issue_url: "Issue tracker URL",
     premium_progress_bar_enabled: "Boost progress bar",
     features: "Features",
     published: "Publish on the web",

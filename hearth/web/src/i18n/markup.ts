@@ -1,4 +1,4 @@
-// Texts around rendered Markdown: mentions of pages, links, and the chat of voice channels.
+// Texts around rendered Markdown: mentions of pages, links, code, quotes, and the chat of voice channels.
 import { texts } from "./index.ts";
 
 export const markup = texts("markup", {
@@ -6,6 +6,15 @@ export const markup = texts("markup", {
   spoiler: "Spoiler",
   silent: "This is a @silent message.",
   voiceChat: "This is the start of this voice channel's chat.",
+  showLines: { one: "Show all {count} line", other: "Show all {count} lines" },
+  showLess: "Show less",
+  quote: {
+    action: "Quote",
+    title: "Quote message",
+    intro: "Select the part that you want to quote.",
+    selection: "Quote selection",
+    all: "Quote all",
+  },
   pages: {
     customize: "Channels & roles",
     browse: "Browse channels",

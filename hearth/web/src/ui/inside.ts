@@ -1,6 +1,6 @@
 // One stop for Tab per message: arrow keys lead to the links and buttons inside.
 
-const STOPS = 'a[href], button, input, textarea, select, video, audio, [tabindex="0"]';
+const STOPS = 'a[href], button, input, textarea, select, video, audio, [tabindex="0"], [data-scrolls]';
 /** Parts that keep their own order for Tab, such as an editor. */
 const FREE = "[data-free]";
 
@@ -28,6 +28,15 @@ export function oneStopEach(list: HTMLElement): () => void {
   return () => changes.disconnect();
 }
 
+const SCROLL_STEP_PX = 60;
+
+/** Scroll a wide table or code block, and return whether it moved. At its end, the arrows move the focus again. */
+function scrollSideways(element: HTMLElement, step: number): boolean {
+  const before = element.scrollLeft;
+  if (element.matches("[data-scrolls]")) element.scrollLeft += step * SCROLL_STEP_PX;
+  return element.scrollLeft !== before;
+}
+
 /** Move the focus inside an article with the arrow keys; return whether a key did that. */
 export function moveInside(row: HTMLElement, event: KeyboardEvent): boolean {
   const at = event.target as HTMLElement;
@@ -36,7 +45,7 @@ export function moveInside(row: HTMLElement, event: KeyboardEvent): boolean {
   const step = event.key === "ArrowRight" ? 1 : event.key === "ArrowLeft" ? -1 : 0;
   if (event.key === "Escape" && at !== row) row.focus();
   else if (!step) return false;
-  else {
+  else if (!scrollSideways(at, step)) {
     const all = stopsIn(row);
     const to = at === row ? (step > 0 ? 0 : -1) : all.indexOf(at) + step;
     (all[to] ?? row).focus();

@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 
 from hearth.core.permissions import P
 from perf.support.harness import BenchmarkError
-from tests.demo.content import ANNOUNCEMENT, FORUM, SMALL_TALK, VOICE
+from tests.demo.content import ANNOUNCEMENT, FORUM, SMALL_TALK, TECHNICAL, VOICE
 from tests.support.harness import Client, Server
 from tests.support.samples.images import data_uri, still
 
@@ -109,6 +109,7 @@ class Filler:
             await self.call("PUT", f"{self.guild}/bans/{member.id}", {})
 
     async def add_settings(self) -> None:
+        await self.call("PATCH", self.guild, {"issue_url": "https://bugs.example/{number}"})
         for name, member in zip(self.names("roles"), self.members, strict=False):
             role = await self.create(f"{self.guild}/roles", {"name": name})
             await self.call("PUT", f"{self.guild}/members/{member.id}/roles/{role}")
@@ -179,6 +180,8 @@ class Filler:
                 "POST", f"{self.channel}/contact", {"name": "Help"} | self.text(), by=member
             )
         await self.add_pages()
+        for content in TECHNICAL:
+            await self.create(messages, {"content": content})
         answers = [{"poll_media": {"text": text}} for text in ("Yes", "No")]
         question = {"question": {"text": "Tonight?"}, "answers": answers, "duration": 24}
         poll = await self.create(messages, {"poll": question})

@@ -109,6 +109,7 @@ SCREENS: dict[str, tuple[Step, ...]] = {
     "dialog voters": (CHANNEL, click(r"\d+ votes")),
     "dialog reactors": (*MESSAGE_MENU, click("View reactions")),
     "dialog forward": (*MESSAGE_MENU, click("Forward")),
+    "dialog quote": (*MESSAGE_MENU, click("Quote")),
     "dialog report": (*MESSAGE_MENU, click("Report message")),
     "dialog contact": (CHANNEL, press("header [aria-haspopup=menu]"), click("Contact the mod")),
     "dialog follow": (go("/channels/{guild}/{news}"), click("Follow")),

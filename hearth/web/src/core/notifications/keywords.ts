@@ -13,6 +13,7 @@ const KOREAN_GAP = /(?<=[가-힣])[^\p{L}\p{N}]+(?=[가-힣])/gu;
 function prose(nodes: Node[]): string {
   const one = (node: Node): string => {
     if (node.type === "list") return node.items.map(prose).join(" ");
+    if (node.type === "cell") return `${prose(node.children)} `;
     return "children" in node ? prose(node.children) : "text" in node ? node.text.replace(/https?:\/\/\S+/g, " ") : " ";
   };
   return nodes.map((node) => (isBlock(node) ? ` ${one(node)} ` : one(node))).join("");

@@ -3,6 +3,7 @@ import type { JSX } from "solid-js";
 import { textOf } from "../../core/bots/components.ts";
 import { isThread } from "../../core/threads/threads.ts";
 import { type Channel, type Id, isWebhook, type Message } from "../../core/api/types.ts";
+import { markup } from "../../i18n/markup.ts";
 import { messages as words } from "../../i18n/messages.ts";
 import { threadLinks } from "../../i18n/threadLinks.ts";
 import { mayIn } from "../../store/guilds/channels.ts";
@@ -16,6 +17,7 @@ import { openDialog } from "../shell/dialogs.ts";
 import { copyIdItem } from "../shell/copyId.ts";
 import { joinSections } from "../shell/sections.ts";
 import { messageAnswerItems } from "./answers/menu.ts";
+import { activeComposer } from "./composer/active.ts";
 import { copyWire } from "./editor/clipboard.ts";
 import { albumItems, imageItems } from "./media/imageItems.ts";
 import { MenuQuote } from "./MenuQuote.tsx";
@@ -48,6 +50,7 @@ export function menuOf(message: Message, of: Channel, row: Element, pressed?: El
   const writerId = message.page?.editor_id ?? message.author.id;
   const canReport = isWrittenByPerson(message) && writerId !== myId();
   const report = () => openDialog({ kind: "report", guildId: of.guild_id, userId: writerId, message });
+  const canQuote = Boolean(can.reply && message.content && activeComposer(message.channel_id));
   return joinSections(
     [
       ...(can.quick ? quickReactionItems(message, of, can.quick, () => can.react?.(row)) : []),
@@ -63,6 +66,7 @@ export function menuOf(message: Message, of: Channel, row: Element, pressed?: El
           run: () => openDialog({ kind: "attachments", message }),
         },
       can.forward && { text: words.forward, icon: "forward", run: can.forward },
+      canQuote && { text: markup.quote.action, icon: "quote", fold: "always", run: () => openDialog({ kind: "quote", message }) },
       can.select && { text: words.select, icon: "check", run: can.select },
       can.thread && { text: threadLinks.start, icon: "thread", fold: "phone", run: can.thread },
       can.publish && { text: words.publish, icon: "megaphone", run: can.publish },

@@ -150,10 +150,15 @@ function Text(props: Place): JSX.Element {
   const laidOut = () => props.message.flags & MessageFlag.COMPONENTS_V2;
   const content = () => (isOnlyMediaLink(props.message, directProvider()) ? "" : (props.message.flags ?? 0) & SOURCE_MESSAGE_DELETED ? serverText(props.message.content) : props.message.content);
   const text = createMemo(() => withLegend(content(), props.message.reaction_roles?.filter((one) => roles[guildId() ?? ""]?.[one.role_id])));
+  const onTask = async (index: number, done: boolean) => {
+    const { id } = props;
+    const { saveTask } = await import("../../actions/messages/markup/tasks.ts");
+    await saveTask(id, index, done);
+  };
   return (
     <>
       {props.message.page ? <PageBar message={props.message} channel={props.channel} /> : null}
-      {text() ? <Markdown class={styles.text} text={text()} guildId={guildId()} /> : null}
+      {text() ? <Markdown class={styles.text} text={text()} guildId={guildId()} linksIssues={!isCopy(props.message)} onTask={actionsOf(props.message, props.channel).edit && onTask} /> : null}
       {more() ? (
         <MessageContext.Provider value={() => props.message}>
           <Show when={!laidOut() && props.message.edited_timestamp}>

@@ -79,7 +79,7 @@ export function Pending(props: {
           </div>
           <div class={styles.body}>
             <Show when={one().content}>
-              <Markdown class={styles.text} text={one().content} guildId={guildId()} />
+              <Markdown class={styles.text} text={one().content} guildId={guildId()} linksIssues />
             </Show>
             <PendingFiles message={now() ?? one()} />
             <Stickers list={one().stickers} />

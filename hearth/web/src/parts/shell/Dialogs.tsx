@@ -25,6 +25,7 @@ import { FriendName } from "../users/FriendName.tsx";
 import { SetStatus } from "../users/SetStatus.tsx";
 import { EditFolder } from "../guilds/EditFolder.tsx";
 import { Remind } from "../messages/scheduled/Remind.tsx";
+import { QuoteDialog } from "../messages/quotes/QuoteDialog.tsx";
 import { Reactors } from "../messages/reactions/Reactors.tsx";
 import { AboutWebhook } from "../webhooks/AboutWebhook.tsx";
 import { Arrival } from "../community/welcome/Arrival.tsx";
@@ -110,6 +111,7 @@ export default function Dialogs(): JSX.Element {
         </Match>
         <Match when={of("folder")}>{(asked) => <EditFolder folderId={asked().folderId} onClose={closeDialog} />}</Match>
         <Match when={of("remind")}>{(asked) => <Remind message={asked().message} onClose={closeDialog} />}</Match>
+        <Match when={of("quote")}>{(asked) => <QuoteDialog message={asked().message} onClose={closeDialog} />}</Match>
         <Match when={of("reactors")}>{(asked) => <Reactors message={asked().message} emoji={asked().emoji} onClose={closeDialog} />}</Match>
         <Match when={of("webhook")} keyed>
           {(asked) => <AboutWebhook message={asked.message} onClose={closeDialog} />}

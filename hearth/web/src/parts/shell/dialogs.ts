@@ -50,6 +50,7 @@ export type Asked =
   | { kind: "welcome"; guildId: Id; step: "rules" | "roles" | "guide"; first?: boolean }
   | { kind: "requests"; guildId?: Id }
   | { kind: "share"; shared: Shared }
+  | { kind: "quote"; message: Message }
   | { kind: "reactors"; message: Message; emoji?: Emoji };
 
 const [dialog, setDialog] = createSignal<Asked | null>(null);

@@ -162,7 +162,7 @@ export const reducers: Reducers = {
   GUILD_UPDATE(d: Guild & { roles?: Role[] }) {
     const { roles: _, ...rest } = d;
     // The server omits these fields once they are turned off.
-    const cleared = { contact_channel_id: undefined, contact_role_id: undefined };
+    const cleared = { contact_channel_id: undefined, contact_role_id: undefined, issue_url: undefined };
     if (guilds[d.id]) setGuilds(d.id, (was) => ({ ...was, ...cleared, ...rest, joined_at: was.joined_at, member_count: was.member_count }));
   },
   GUILD_DELETE(d: { id: Id; unavailable?: boolean; removal?: Removal; by_sso?: boolean }) {

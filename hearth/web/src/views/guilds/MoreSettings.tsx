@@ -12,6 +12,7 @@ import { mayIn } from "../../store/guilds/channels.ts";
 import { myId } from "../../store/users/session.ts";
 import styles from "../settings/Settings.module.css";
 import { channelOptions, type Options, SettingPresets, SettingSelect, SettingSwitch } from "./fields.tsx";
+import { IssueUrlField } from "./IssueUrlField.tsx";
 
 const AFK_TIMEOUTS_S = [60, 300, 900, 1800, 3600];
 const TEXT_TYPES = [ChannelType.TEXT, ChannelType.ANNOUNCEMENT];
@@ -68,6 +69,7 @@ export function MoreSettings(props: { guild: Guild }): JSX.Element {
           disabled={readOnly()}
           onSave={(preferred_locale) => save({ preferred_locale })}
         />
+        <IssueUrlField value={props.guild.issue_url} disabled={readOnly()} onSave={(issue_url) => changeGuild(props.guild.id, { issue_url })} />
       </section>
       <section class={styles.part}>
         <h2>{text.voice}</h2>

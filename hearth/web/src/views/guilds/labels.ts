@@ -5,7 +5,7 @@ export const guildLabels = {
     "community.overview": "title picture name about",
     "community.defaults": "channel notifications all mentions title hidden",
     verification: "label",
-    communitySettings: `afkChannel rulesChannel updatesChannel display banner language voice afkTimeout moderation protect
+    communitySettings: `afkChannel rulesChannel updatesChannel display banner language issueUrl voice afkTimeout moderation protect
       adminPrune mfa`,
     dialogs: "channel.none",
   },

@@ -23,7 +23,7 @@ export function link({ text, from, to }: Edit, address = ""): Edit {
   return { text: text.slice(0, from) + made + text.slice(to), from: caret, to: caret };
 }
 
-const LINE = /^(\s*)(?:([-*]) |(\d{1,9})([.)]) |((?:> )+))/;
+const LINE = /^(\s*)(?:([-*]) (\[[ xX]\] )?|(\d{1,9})([.)]) |((?:> )+))/;
 
 /**
  * Return the text after a new line inside of a list or quote, whose mark goes on. In an empty item, the new
@@ -39,7 +39,7 @@ export function nextLine({ text, from, to }: Edit): Edit | null {
   if (line.length === found[0].length && (!rest || rest.startsWith("\n"))) {
     return { text: text.slice(0, start) + rest, from: start, to: start };
   }
-  const [, indent = "", bullet, number, dot, quote] = found;
-  const mark = `\n${indent}${bullet ? `${bullet} ` : number ? `${Number(number) + 1}${dot} ` : quote}`;
+  const [, indent = "", bullet, task, number, dot, quote] = found;
+  const mark = `\n${indent}${bullet ? `${bullet} ${task ? "[ ] " : ""}` : number ? `${Number(number) + 1}${dot} ` : quote}`;
   return { text: text.slice(0, from) + mark + rest, from: from + mark.length, to: from + mark.length };
 }

@@ -13,7 +13,7 @@ function glyphsIn(nodes: Node[], styles: string[]): Glyph[] {
     if (node.type === "link") return glyphsIn(node.children, styles);
     if ("children" in node) return glyphsIn(node.children, [...styles, node.type]);
     if (!("text" in node)) return [{ text: JSON.stringify(node), styles }];
-    const own = node.type === "code" || node.type === "codeblock" ? [...styles, "code"] : styles;
+    const own = ["code", "codeblock", "math"].includes(node.type) ? [...styles, "code"] : styles;
     // A mark can't stand beside a space, so the style of spaces doesn't count.
     return Array.from(node.text.replace(/\s/g, ""), (text) => ({ text, styles: own }));
   });

@@ -1,6 +1,6 @@
 // Where the inline styles of a text begin and end, as the Markdown parser reads them.
-import { MASKED, matchAt, paired, SHRUG } from "../markup/markdown.ts";
-import { Marks } from "../markup/marks.ts";
+import { MASKED, paired, SHRUG } from "../markup/markdown.ts";
+import { Marks, matchAt } from "../markup/marks.ts";
 import { type Range, type Region, scan } from "./syntax.ts";
 
 export type Style = "bold" | "italic" | "underline" | "strike" | "spoiler" | "code";
@@ -13,7 +13,7 @@ export interface Span extends Range {
 }
 
 const MAX_DEPTH = 16;
-const BLOCK_MARKS = / *(?:(?:>>>|>|#{1,3}|-#|[-*]|\d{1,9}\.) +)+/y;
+const BLOCK_MARKS = / *(?:(?:>>>|>|#{1,3}|-#|(?:[-*]|\d{1,9}\.)(?: +\[[ xX]\])?) +)+/y;
 const QUOTED_REST = / *>>> [^]*/y;
 const QUOTED_LINES = /(?: *> [^\n]*\n?)+/y;
 const LINE = /[^\n]*/y;

@@ -1,5 +1,5 @@
 // Trees for places that have one line or allow only emoji.
-import { bullet, isBlock, type Node, parseInline } from "./markdown.ts";
+import { bullet, CELL_SEPARATOR, isBlock, type Node, parseInline, taskSign } from "./markdown.ts";
 
 const SPACE: Node = { type: "text", text: " " };
 const EMOJI_TAG = /(<a?:\w{1,32}:\d{1,20}>)/;
@@ -12,6 +12,8 @@ export function flatten(nodes: Node[]): Node[] {
       const marker = (index: number): Node => ({ type: "text", text: ` ${bullet(node, index)}` });
       return [...node.items.flatMap((item, index) => flatten([marker(index), ...item])), SPACE];
     }
+    if (node.type === "task") return [{ type: "text", text: taskSign(node) }];
+    if (node.type === "cell") return flatten([{ type: "text", text: node.column ? CELL_SEPARATOR : "" }, ...node.children]);
     if (!("children" in node)) return [node];
     const children = flatten(node.children);
     return isBlock(node) ? [SPACE, ...children, SPACE] : [{ ...node, children }];

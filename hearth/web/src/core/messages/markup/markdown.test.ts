@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import vectors from "../../../../tests/vectors/markdown.json" with { type: "json" };
 import { countEmoji, onlyEmoji, parse, plain, safeUrl } from "./markdown.ts";
 
@@ -25,6 +25,20 @@ test("any text is read in linear time", () => {
     expect(cpuMs() - start, piece).toBeLessThan(3000);
   }
 }, 60_000);
+
+test.each(["| a | b |\n|-|-|\n", "| 1 | 2 |\n", "| a | b |\n|-|-|\n| 1 | 2 |\n\n", "|a", "|``", "- [ ] a\n", "$`", "#1 "])(
+  "the steps for %j grow linearly",
+  (piece) => {
+    const steps = (count: number) => {
+      const exec = vi.spyOn(RegExp.prototype, "exec");
+      parse(`| a | b |\n|-|-|\n${piece.repeat(count)}`);
+      const calls = exec.mock.calls.length;
+      exec.mockRestore();
+      return calls;
+    };
+    expect(steps(400)).toBeLessThan(5 * steps(100));
+  },
+);
 
 test("only messages of nothing but a few emoji are large", () => {
   const large = (text: string) => onlyEmoji(parse(text));

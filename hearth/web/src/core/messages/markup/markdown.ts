@@ -1,12 +1,17 @@
 // Discord's dialect of Markdown, from text to a tree. parts/messages/markup/Markdown.tsx shows the tree; nothing here makes HTML.
-import { IN_WORD, Marks } from "./marks.ts";
+import { IN_WORD, Marks, matchAt } from "./marks.ts";
+import { type Alignment, findTable } from "./tables.ts";
 
 export type Node =
   | { type: "text"; text: string }
   | { type: "bold" | "italic" | "underline" | "strike" | "spoiler" | "quote" | "subtext"; children: Node[] }
   | { type: "heading"; level: 1 | 2 | 3; children: Node[] }
   | { type: "list"; ordered: boolean; start: number; items: Node[][]; /** The written numbers, if they skip or go back. */ numbers?: number[] }
-  | { type: "code"; text: string }
+  | { type: "task"; done: boolean }
+  | { type: "table" | "row"; children: Node[] }
+  | { type: "cell"; column: number; isHeader: boolean; alignment: Alignment; children: Node[] }
+  | { type: "code" | "math"; text: string }
+  | { type: "issue"; text: string }
   | { type: "codeblock"; language: string; text: string }
   | { type: "link"; url: string; children: Node[] }
   | { type: "user" | "role" | "channel"; id: string }
@@ -17,7 +22,7 @@ export type Node =
   | { type: "time"; seconds: number; style: string };
 
 /** Types of nodes that stand on lines of their own. */
-const BLOCKS = new Set<Node["type"]>(["heading", "list", "quote", "subtext", "codeblock"]);
+const BLOCKS = new Set<Node["type"]>(["heading", "list", "quote", "subtext", "codeblock", "table", "row"]);
 
 /** Return whether a node stands on lines of its own. */
 export function isBlock(node: Node): boolean {
@@ -60,6 +65,12 @@ export function bullet(list: Extract<Node, { type: "list" }>, index: number): st
   return list.ordered ? `${list.numbers?.[index] ?? list.start + index}. ` : "• ";
 }
 
+/** Return what stands for a task's box in plain text. */
+export const taskSign = (task: { done: boolean }): string => (task.done ? "☑ " : "☐ ");
+
+/** Stands between a row's cells in plain text. */
+export const CELL_SEPARATOR = " · ";
+
 /** Return an address as a browser follows it, or null if it must not become a link. */
 export function safeUrl(text: string): string | null {
   if (!URL.canParse(text)) return null;
@@ -77,7 +88,9 @@ export function plain(nodes: Node[], name: (node: Node) => string): string {
   };
   const visit = (node: Node) => {
     lineEnded ||= isBlock(node);
+    if (node.type === "cell" && node.column) write(CELL_SEPARATOR);
     if (node.type === "spoiler") write("▒▒▒");
+    else if (node.type === "task") write(taskSign(node));
     else if (node.type === "command") write(`/${node.name}`);
     else if (node.type === "emoji") write(`:${node.name}:`);
     else if (node.type === "list") {
@@ -111,9 +124,11 @@ const QUOTE_REST = / *>>> /y;
 const QUOTE_LINE = / *> ([^\n]*)\n?/y;
 const HEADING = /(#{1,3}|-#) +(\S[^\n]*)\n?/y;
 const ITEM = /( *)(?:[-*]|(\d{1,9})\.) +(\S[^\n]*)\n?/y;
+const TASK = /^\[([ xX])\] +(?=\S)/;
 
 function block(source: string, at: number, place: Place): { node: Node; end: number } | null {
   const next = { ...place, depth: place.depth + 1 };
+  if (source[at] === "|") return table(source, at, next);
   const heading = matchAt(HEADING, source, at);
   if (!heading) return (place.quoted ? null : quote(source, at, next)) ?? list(source, at, next);
   const [line, mark = "", text = ""] = heading;
@@ -121,6 +136,19 @@ function block(source: string, at: number, place: Place): { node: Node; end: num
   const level = mark.length as 1 | 2 | 3;
   const node: Node = mark === "-#" ? { type: "subtext", children } : { type: "heading", level, children };
   return { node, end: at + line.length };
+}
+
+function table(source: string, at: number, place: Place): { node: Node; end: number } | null {
+  const found = findTable(source, at);
+  if (!found) return null;
+  const rows = found.rows.map((cells, index): Node => {
+    const children = cells.map((text, column): Node => {
+      const alignment = found.alignments[column] ?? "start";
+      return { type: "cell", column, isHeader: index === 0, alignment, children: read(text, place) };
+    });
+    return { type: "row", children };
+  });
+  return { node: { type: "table", children: rows }, end: found.end };
 }
 
 function quote(source: string, at: number, place: Place): { node: Node; end: number } | null {
@@ -154,7 +182,9 @@ function list(source: string, at: number, place: Place): { node: Node; end: numb
       continue;
     }
     if ((number !== undefined) !== ordered) break;
-    items.push(read(text, place));
+    const task = TASK.exec(text);
+    const content = read(text.slice(task?.[0].length), place);
+    items.push(task ? [{ type: "task", done: task[1] !== " " }, ...content] : content);
     numbers.push(Number(number ?? 1));
     itemIndent = indent.length;
     end += line.length;
@@ -166,7 +196,7 @@ function list(source: string, at: number, place: Place): { node: Node; end: numb
 }
 
 /** A line break, or one character and all after it that begin nothing. */
-const PLAIN = /\n|[^][^\\`<@[h|*_~¯\n]*/y;
+const PLAIN = /\n|[^][^\\`<@[h|*_~¯$#\n]*/y;
 /** The shrug keeps its arm, although the backslash looks like an escape. */
 export const SHRUG = "¯\\_(ツ)_/¯";
 
@@ -177,13 +207,10 @@ const ANGLED = /<((?:https?:\/\/|mailto:)[^\s<>]{1,2000})>/y;
 /** Full-width punctuation and double quotes end an address: they belong to the sentence around it. */
 const BARE = /https?:\/\/[^\s<“”«»、。〈〉《》「」『』【】〔〕〖〗！（），．：；？［］｛｝｡｢｣､]{1,2000}/y;
 const EVERYONE = /@(?:everyone|here)/y;
+/** Six or eight digits are a color. */
+const ISSUE = /(?<![\w&#/<\xc0-\u1fff]|color: ?)#[1-9](?:\d{6}|\d{0,4})(?![\w\xc0-\u1fff]|\ufe0f|\u20e3)/y;
 export const MASKED =
   /\[((?:\\.|[^[\]\\\n]|\[[^[\]\\\n]{0,100}\]){1,500})\]\(<?((?:https?:\/\/|mailto:)[^\s()<>]*(?:\([^\s()<>]*\)[^\s()<>]*)*)>?(?: "[^"\n]{0,500}"| '[^'\n]{0,500}')?\)/y;
-
-export function matchAt(pattern: RegExp, source: string, at: number): RegExpExecArray | null {
-  pattern.lastIndex = at;
-  return pattern.exec(source);
-}
 
 /** Read blocks and inline markup in one pass, so that a spoiler can contain a list or a code block. */
 function read(source: string, place: Place, startsLine = false): Node[] {
@@ -220,6 +247,21 @@ function read(source: string, place: Place, startsLine = false): Node[] {
       const code = marks.code(at);
       if (code) {
         add({ type: "code", text: code.text }, code.end);
+        continue;
+      }
+    }
+    // Math is a code span between dollar signs. Dollar signs alone are prices.
+    if (char === "$" && source[at + 1] === "`" && source[at + 2] !== "`") {
+      const code = marks.code(at + 1);
+      if (code && source[code.end] === "$") {
+        add({ type: "math", text: code.text }, code.end + 1);
+        continue;
+      }
+    }
+    if (char === "#" && !place.linked) {
+      const issue = matchAt(ISSUE, source, at);
+      if (issue) {
+        add({ type: "issue", text: issue[0] }, at + issue[0].length);
         continue;
       }
     }

@@ -3,6 +3,12 @@
 /** Characters beside which an underscore is no mark. */
 export const IN_WORD = /[\p{L}\p{M}\p{N}_]/u;
 
+/** Try a sticky pattern at one place. */
+export function matchAt(pattern: RegExp, source: string, at: number): RegExpExecArray | null {
+  pattern.lastIndex = at;
+  return pattern.exec(source);
+}
+
 /** Code spans and paired marks of one text. */
 export class Marks {
   private readonly source: string;

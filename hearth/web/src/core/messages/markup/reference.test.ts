@@ -37,7 +37,8 @@ function readOurs(node: Node, outer: string[]): string[] {
     const items = node.items.flatMap((item, index): Node[] => [{ type: "text", text: bullet(node, index) }, ...item]);
     return items.flatMap((child) => readOurs(child, outer));
   }
-  const styles = [...outer, node.type];
+  // An issue number is text, unless the community has a tracker.
+  const styles = [...outer, node.type === "issue" ? "text" : node.type];
   if ("children" in node) return node.children.flatMap((child) => readOurs(child, styles));
   return styled("text" in node && node.type !== "everyone" ? node.text : "@", styles);
 }
@@ -104,6 +105,13 @@ test.each([
   "¯\\_(ツ)_/¯", "5*3 is *fifteen*", " > indented", "```word\n```", "** **", "_ _", "~~   ~~", "||a||||b||",
   "*a **b** c*", "**a *b***", "***a** b*", "***a* b**", "___a___", "*a **b***", "**a****b**", "*a**b*", "**a***b*",
 ])("%j reads the same", (text) => expect(ours(text)).toEqual(theirs(text)));
+
+test.each([
+  "$5 and $10", "$$ or $$$", "$x$ and $$y$$", "$`a` or `b`$", "a | b", "a | b\n--|--\nc | d", "| a | b |\n| c | d |",
+  "[ ] a\n[x] b", "||a|| | ||b||\n|-|-|\n|c|d|", "|a|b|\n|-|-|\n|c|||d|\ne||", "we're #1, in #123456",
+  "+---+---+\n| a | b |\n|---|---|\n| c | d |\n+---+---+", "| X | O |\n|---|---|\n| O | X |\n|---|---|\n| X | O |",
+  "|   |   |\n|---|---|\n| o | o |", "| sign |\n|------|\n| here |", "```\n| a | b |\n|---|---|\n| c | d |\n```",
+])("%j is no table, task or formula", (text) => expect(ours(text)).toEqual(theirs(text)));
 
 test.each([
   ["отчёт_за_май", "underscores inside words are text in every script, not only in ASCII"],

@@ -1,10 +1,14 @@
-// A block of code with a button to copy it. Colours arrive once the highlighter is loaded.
+// A block of code with a button to copy it. A long one is folded. Colours arrive once the highlighter is loaded.
 import { createMemo, createSignal, For, type JSX, Show } from "solid-js";
 import type { Token } from "../../../core/messages/highlighting/tokenize.ts";
+import { markup } from "../../../i18n/markup.ts";
 import { messages as words } from "../../../i18n/messages.ts";
 import { IconButton } from "../../../ui/Button.tsx";
 import { copy } from "../../../ui/clipboard.ts";
 import styles from "./CodeBlock.module.css";
+
+/** The stylesheet has their height. */
+const FOLDED_LINES = 15;
 
 /** `children` replaces the text, for example to mark what a search found. */
 export function CodeBlock(props: { language: string; text: string; children?: JSX.Element }): JSX.Element {
@@ -19,14 +23,26 @@ export function CodeBlock(props: { language: string; text: string; children?: JS
     }
     return result;
   });
+  const lines = createMemo(() => props.text.split("\n").length);
+  // A fold could hide what a search found.
+  const [isOpen, setOpen] = createSignal(Boolean(props.children));
+  const isLong = () => lines() > FOLDED_LINES;
+  const toggle = (button: Element) => {
+    if (!setOpen(!isOpen())) button.scrollIntoView({ block: "nearest" });
+  };
   return (
     <pre class={styles.block} dir="ltr" data-language={props.language || undefined}>
-      <code>
+      <code tabindex="0" data-scrolls data-folded={isLong() && !isOpen() ? "" : undefined}>
         <Show when={tokens()()} fallback={props.children || props.text}>
           {(all) => <For each={all()}>{([text, kind]) => (kind ? <span data-kind={kind}>{text}</span> : text)}</For>}
         </Show>
       </code>
       <IconButton class={styles.copy} icon="copy" size={16} label={words.markdown.copyCode} tip="above" onClick={() => void copy(props.text)} />
+      <Show when={isLong()}>
+        <button type="button" class={styles.fold} aria-expanded={isOpen()} onClick={(event) => toggle(event.currentTarget)}>
+          {isOpen() ? markup.showLess : markup.showLines({ count: lines() })}
+        </button>
+      </Show>
     </pre>
   );
 }

@@ -1,29 +1,33 @@
 // Markdown as elements. Text that people write becomes elements only here, and never HTML.
-import { createMemo, createSignal, For, type JSX, Show, untrack } from "solid-js";
+import { createMemo, createSignal, For, type JSX, mergeProps, Show, untrack } from "solid-js";
 import { createPathHere, localTarget } from "../../../actions/messages/markup/localLinks.ts";
 import { currentUrl } from "../../../actions/messages/media/fileUrls.ts";
 import { withEmoji } from "../../../actions/messages/emojiNames.ts";
 import { emojiUrl } from "../../../core/api/cdn.ts";
 import { leadsToDiscord, shorten } from "../../../core/messages/links.ts";
-import { isBlock, type Node, onlyEmoji, parse, parseInline, safeUrl } from "../../../core/messages/markup/markdown.ts";
+import { isBlock, type Node, onlyEmoji, parse, parseInline, plain, safeUrl } from "../../../core/messages/markup/markdown.ts";
 import { flatten, parseEmoji } from "../../../core/messages/markup/inline.ts";
 import { classifyLink, type LinkNode, needsConfirmation } from "../../../core/messages/markup/linkSafety.ts";
+import { type TaskNode, tasksIn } from "../../../core/messages/markup/tasks.ts";
 import { styled } from "../../../core/time/time.ts";
 import type { Message } from "../../../core/api/types.ts";
 import { markup } from "../../../i18n/markup.ts";
 import { messages as words } from "../../../i18n/messages.ts";
+import { guilds } from "../../../store/guilds/guilds.ts";
 import { trustedHosts } from "../../../store/messages/trustedHosts.ts";
 import { isBlocked } from "../../../store/users/relationships.ts";
 import { now } from "../../../store/time/clock.ts";
 import { withPageOrigin } from "../../../store/shell/origins.ts";
 import { attempt } from "../../../ui/toast.tsx";
 import { CodeBlock } from "./CodeBlock.tsx";
+import { Formula } from "./Formula.tsx";
 import styles from "./Markdown.module.css";
 import { showProfile } from "../../users/profile.ts";
 import { createImageFailure } from "../../../ui/loading/images.ts";
 import { followInternalLink, leaveDialog } from "./leaveDialog.ts";
 import { Mention } from "./Mention.tsx";
-import { previewSource } from "./plainText.ts";
+import { nameOf, previewSource } from "./plainText.ts";
+import { TaskBox } from "./TaskBox.tsx";
 
 /** Cuts a text into pieces, each with whether it is a search result. */
 export type Marker = (text: string) => [piece: string, hit: boolean][];
@@ -43,9 +47,19 @@ interface How {
   linked?: boolean;
   /** Whether its links lead to their own host, even if they name a place that exists here. */
   external?: boolean;
+  /** Whether "#1234" leads to the community's issue tracker. A copy from elsewhere means another tracker. */
+  linksIssues?: boolean;
+  /** Returns what saves a click on a task's box, if the reader may edit the text. */
+  taskSaver?: (task: TaskNode) => ((done: boolean) => Promise<void>) | undefined;
 }
 
-export function Markdown(props: How & { text: string; class?: string }): JSX.Element {
+interface Props extends How {
+  text: string;
+  class?: string;
+  onTask?: (index: number, done: boolean) => Promise<void>;
+}
+
+export function Markdown(props: Props): JSX.Element {
   const source = createMemo(() => withEmoji(props.text));
   if (props.form) {
     return (
@@ -55,9 +69,14 @@ export function Markdown(props: How & { text: string; class?: string }): JSX.Ele
     );
   }
   const tree = createMemo(() => parse(source()));
+  const taskSaver = (task: TaskNode) => {
+    const { onTask } = props;
+    return onTask && ((done: boolean) => onTask(tasksIn(tree()).indexOf(task), done));
+  };
+  const how = mergeProps(props, { taskSaver });
   return (
     <div data-text data-blocks={tree().some(isBlock) ? "" : undefined} dir="auto" class={`${styles.text} ${props.class ?? ""} ${onlyEmoji(tree()) ? styles.big : ""}`}>
-      {each(tree(), props)}
+      {each(tree(), how)}
     </div>
   );
 }
@@ -114,7 +133,7 @@ function one(node: Node, how: How): JSX.Element {
     case "heading":
       return (
         <p class={styles.heading} dir="auto" data-level={node.level}>
-          {inner(node.children)}
+          {each(node.children, mergeProps(how, { linksIssues: false }))}
         </p>
       );
     case "list":
@@ -125,18 +144,40 @@ function one(node: Node, how: How): JSX.Element {
           </ol>
         </Show>
       );
+    case "table":
+      return (
+        <div class={styles.table} dir="auto" tabindex="0" data-scrolls>
+          <table>
+            <tbody>{inner(node.children)}</tbody>
+          </table>
+        </div>
+      );
+    case "row":
+      return <tr>{inner(node.children)}</tr>;
+    case "cell":
+      return node.isHeader ? <th data-align={node.alignment}>{inner(node.children)}</th> : <td data-align={node.alignment}>{inner(node.children)}</td>;
+    case "issue":
+      return issue(node.text, how);
+    case "math":
+      return (
+        <Formula tex={node.text} isBlock={false}>
+          {one({ type: "code", text: node.text }, how)}
+        </Formula>
+      );
     case "code":
       return (
         <code class={styles.code} dir="ltr">
           {marked(node.text, how.marker)}
         </code>
       );
-    case "codeblock":
-      return (
+    case "codeblock": {
+      const code = () => (
         <CodeBlock language={node.language} text={node.text}>
           {how.marker && marked(node.text, how.marker)}
         </CodeBlock>
       );
+      return node.language === "math" ? <Formula tex={node.text} isBlock>{code()}</Formula> : code();
+    }
     case "link":
       return link(node, how);
     case "emoji": {
@@ -157,6 +198,16 @@ function one(node: Node, how: How): JSX.Element {
 }
 
 const isPassive = (how: How) => how.linked || how.form === "preview";
+
+function issue(text: string, how: How): JSX.Element {
+  const template = () => how.linksIssues && !isPassive(how) && guilds[how.guildId ?? ""]?.issue_url;
+  const url = () => safeUrl((template() || "").replaceAll("{number}", text.slice(1)));
+  return (
+    <Show when={url()} fallback={marked(text, how.marker)}>
+      {(target) => <Link url={target()}>{marked(text, how.marker)}</Link>}
+    </Show>
+  );
+}
 
 function link(node: LinkNode, how: How): JSX.Element {
   const kind = classifyLink(node);
@@ -190,8 +241,16 @@ function address({ children: [text], url }: Extract<Node, { type: "link" }>): JS
 function items(list: Extract<Node, { type: "list" }>, how: How): JSX.Element {
   return list.items.map((nodes, index) => {
     const number = list.numbers?.[index];
-    return number === undefined ? <li>{each(nodes, how)}</li> : <li value={number}>{each(nodes, how)}</li>;
+    return number === undefined ? <li>{item(nodes, how)}</li> : <li value={number}>{item(nodes, how)}</li>;
   });
+}
+
+function item(nodes: Node[], how: How): JSX.Element {
+  const [first, ...rest] = nodes;
+  if (first?.type !== "task") return each(nodes, how);
+  const ownLine = rest.filter((node) => !isBlock(node));
+  const label = () => plain(ownLine, (node) => nameOf(node, how.guildId));
+  return [<TaskBox done={first.done} label={label()} onChange={how.taskSaver?.(first)} />, each(rest, how)];
 }
 
 /**
@@ -251,14 +310,14 @@ function Spoiler(props: { children: JSX.Element }): JSX.Element {
     <Show
       when={open()}
       fallback={
-        <button type="button" class={styles.spoiler} aria-label={words.markdown.spoiler} onClick={reveal}>
+        <button type="button" class={styles.spoiler} data-spoiler aria-label={words.markdown.spoiler} onClick={reveal}>
           <span aria-hidden="true" inert>
             {props.children}
           </span>
         </button>
       }
     >
-      <span class={styles.shown}>{props.children}</span>
+      <span class={styles.shown} data-spoiler>{props.children}</span>
     </Show>
   );
 }
