@@ -153,7 +153,7 @@ def _require_moderators(scope: MessageScope) -> int:
 
 
 def _require_room(snapshot: Snapshot, member: Member) -> None:
-    owner_ids = [t.channel.owner_id for t in snapshot.threads.values() if t.channel.contact]
+    owner_ids = [thread.channel.owner_id for thread in snapshot.contact_threads()]
     if owner_ids.count(member.user_id) >= MAX_OPEN_PER_MEMBER:
         text = "You have too many open requests. Wait until the moderators close one."
         raise invalid_form((("content",), "CONTACT_MAX_OPEN", text))

@@ -33,6 +33,9 @@ ADULT_LEVELS = (1, 3)
 PRUNE_REQUIRES_ADMIN = "PRUNE_REQUIRES_ADMIN"
 """The feature with which an owner limits prunes to administrators."""
 
+_MODERATORS = -1
+"""Stands for the moderators in `Snapshot.joined`. No user has this ID."""
+
 GUILD_SETTINGS = (
     Setting("verification_level"),
     Setting("default_message_notifications"),
@@ -148,7 +151,7 @@ class Snapshot(Struct, kw_only=True):
     archived: dict[int, Thread] = {}
     """Recently used archived threads."""
     joined: dict[int, list[int]] | None = None
-    """A lazily built index of active thread IDs by member."""
+    """A lazily built index of active thread IDs by member, and by `_MODERATORS` for requests."""
     n: int = 0
     summary: MemberSummary | None = None
     """Set if the guild's replicas can be partial."""
@@ -224,7 +227,13 @@ class Snapshot(Struct, kw_only=True):
             for thread_id, thread in self.threads.items():
                 for member_id in thread.members:
                     self.joined.setdefault(member_id, []).append(thread_id)
+                if thread.channel.contact:
+                    self.joined.setdefault(_MODERATORS, []).append(thread_id)
         return [self.threads[thread_id] for thread_id in self.joined.get(user_id, ())]
+
+    def contact_threads(self) -> list[Thread]:
+        """Return the open requests to the moderators."""
+        return self.joined_threads(_MODERATORS)
 
     def has_joined(self, user_id: int, thread_id: int) -> bool:
         """Return whether a user is a member of a thread that this snapshot has."""

@@ -40,11 +40,16 @@ def initial_threads(session: Session, aggregate: Aggregate) -> list[ThreadObject
     """Return the threads of a guild for READY and GUILD_CREATE.
 
     Bots get all active threads that they see. Users get those that they have joined, so that the
-    threads of others cost them nothing.
+    threads of others cost them nothing, and the requests to the moderators that they see.
     """
     snapshot, user_id = aggregate.snapshot, session.user_id
     assert snapshot is not None
-    threads = snapshot.joined_threads(user_id) if session.is_user else snapshot.threads.values()
+    threads = snapshot.threads.values()
+    if session.is_user:
+        requests = [
+            thread for thread in snapshot.contact_threads() if user_id not in thread.members
+        ]
+        threads = [*snapshot.joined_threads(user_id), *requests]
     if not threads:
         return []
     return [
@@ -212,7 +217,11 @@ class ThreadEventRouter:
             member = snapshot.members[session.user_id]
             own = threads
             if parent_ids is not None and session.is_user:
-                own = [thread for thread in threads if session.user_id in thread.members]
+                own = [
+                    thread
+                    for thread in threads
+                    if session.user_id in thread.members or thread.channel.contact
+                ]
             own = visible_threads(snapshot, member, own)
             if own or parent_ids is None:
                 self._send([session], ThreadListSync(session.user_id, own, parent_ids), aggregate)
@@ -222,7 +231,8 @@ class ThreadEventRouter:
     ) -> None:
         """Update a session that gained or lost access to all private threads of some channels.
 
-        A bot gets a full thread list sync. A user only gets deletions for the hidden threads.
+        A bot gets a full thread list sync. A user only gets the requests to the moderators that
+        they now see, and deletions for the hidden threads.
         """
         snapshot, user_id, parent_ids = aggregate.snapshot, session.user_id, gained + lost
         assert snapshot is not None
@@ -231,6 +241,9 @@ class ThreadEventRouter:
         if not session.is_user:
             self._send([session], ThreadListSync(user_id, visible, parent_ids), aggregate)
             return
+        for thread in visible:
+            if thread.channel.contact and thread.channel.parent_id in gained:
+                self._send([session], ThreadCreate(thread.channel.id, False, user_id), aggregate)
         still_visible = {thread.channel.id for thread in visible}
         for channel in (
             thread.channel for thread in threads if thread.channel.id not in still_visible

@@ -1,7 +1,5 @@
 """A member contacts the moderators, and one who gets the role later saves the conversation."""
 
-from pathlib import Path
-
 from playwright.async_api import expect
 
 from hearth.core.permissions import P
@@ -31,10 +29,13 @@ async def test_a_request_reaches_a_new_moderator(server, browser, clients):
     await expect(ann.page.locator("[data-timeline]")).to_contain_text("Is this private?")
     await expect(bob.page.get_by_text("A question")).to_have_count(0)
     await give_role("bob")
+    await expect(bob.page.get_by_text("is waiting for a reply")).to_be_visible()
+    await bob.page.reload()
     await bob.page.get_by_role("button", name="Review").click()
     await expect(bob.page.locator("[data-timeline]")).to_contain_text("Is this private?")
     await ann.page.locator("nav").get_by_role("link", name="A question").click(button="right")
     async with ann.page.expect_download() as saving:
         await ann.page.get_by_role("menuitem", name="Save as text").click()
-    assert "    Is this private?" in Path(await (await saving.value).path()).read_text()
+    saved = await (await saving.value).path()
+    assert "    Is this private?" in saved.read_text()
     assert ann.faults == bob.faults == []

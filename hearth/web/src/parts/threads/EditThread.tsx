@@ -46,7 +46,7 @@ export function EditThread(props: { thread: Channel; onClose: () => void }): JSX
       <Show when={moderates(thread)}>
         <SlowField label={dialogs.channel.slow} value={change.rate_limit_per_user ?? thread.rate_limit_per_user ?? 0} onChange={(rate_limit_per_user) => setChange({ rate_limit_per_user })} />
       </Show>
-      <Show when={isSecret(thread)}>
+      <Show when={isSecret(thread) && !thread.contact}>
         <Switch label={text.invitable} checked={change.invitable ?? thread.thread_metadata?.invitable ?? true} onChange={(invitable) => setChange({ invitable })} />
       </Show>
       <Show when={error()}>

@@ -20,6 +20,7 @@ export default function ThreadBar(props: { thread: Channel }): JSX.Element {
     const { thread } = props;
     if (isLocked(thread)) return words().locked;
     if (isArchived(thread)) return words().archived;
+    if (thread.contact) return text.contactHint;
     if (!thread.member && !isPost(thread)) return text.thread.notJoined;
     if (isSecret(thread)) return text.privateHint;
     // A phone has room for either a post's tags or its author.

@@ -26,6 +26,7 @@ export const mayReopen = (thread: Channel): boolean => moderates(thread) || may(
 
 export function mayAddPeople(thread: Channel): boolean {
   if (isArchived(thread) || !may(thread, "SEND_MESSAGES")) return false;
+  if (thread.contact) return moderates(thread);
   return moderates(thread) || thread.thread_metadata?.invitable !== false || thread.owner_id === myId();
 }
 

@@ -355,7 +355,7 @@ interface Whole {
   threads?: Told[];
 }
 
-const joined = (threads: Told[] = []) => threads.flatMap((one) => (one.member ? { ...one, member: { user_id: myId() } } : []));
+const joined = (threads: Told[] = []) => threads.flatMap((one) => (one.member ? { ...one, member: { user_id: myId() } } : one.contact ? one : []));
 
 const ofGuild = (d: Whole) => [...(d.channels ?? []), ...joined(d.threads)].map((one) => shown(one, d.id));
 
