@@ -1,7 +1,7 @@
 """Rejects JSON that would take too much CPU or memory to decode.
 
 A limit on bytes is not enough: `{},` is three bytes, and twenty times that once decoded. Large
-bodies are needed only for a few long base64 strings, which are cheap.
+bodies are needed only for a few long base64 strings, which `long_strings.py` decodes in pieces.
 """
 
 from hearth.core.errors import INVALID_JSON, ApiError, invalid_form
@@ -18,18 +18,26 @@ MAX_ITEMS = 50_000
 MAX_TEXT_BYTES = 1 << 20
 """Maximum size of a string that is not plain ASCII. One emoji quadruples its size in memory."""
 
+MAX_SINGLE_STEP_BYTES = 8 << 20
+"""Maximum size of a request without its longer strings. The decoder holds the GIL for all of it."""
+
 _CHUNK_BYTES = 1 << 16
 _NOT_SYNTAX = bytes(byte for byte in range(256) if byte not in b'",[{')
 
 
-def check_json_size(raw: bytes) -> None:
-    """Raise 50035 if `raw` exceeds a limit. The scan stops there, and builds no values."""
+def check_json_size(raw: bytes) -> list[range]:
+    """Raise 50035 if `raw` exceeds a limit. The scan stops there, and builds no values.
+
+    Return the positions of the strings that are longer than `MAX_TEXT_BYTES`, without their quotes.
+    """
+    long_strings: list[range] = []
     if len(raw) <= MAX_CONTAINERS:
-        return
-    commas = containers = items = quotes = string_bytes = 0
+        return long_strings
+    commas = containers = items = quotes = string_bytes = string_start = 0
     is_plain, open_escape = True, b""
     for start in range(0, len(raw), _CHUNK_BYTES):
-        chunk = _mask_escapes(open_escape + raw[start : start + _CHUNK_BYTES])
+        offset = start - len(open_escape)
+        chunk = mask_escapes(open_escape + raw[start : start + _CHUNK_BYTES])
         open_escape = b"\\" if chunk.endswith(b"\\") else b""
         in_string = quotes % 2
 
@@ -41,6 +49,8 @@ def check_json_size(raw: bytes) -> None:
                 raise too_large(f"a text of more than {MAX_TEXT_BYTES:,} bytes")
             if not quote:
                 continue
+            if string_bytes > MAX_TEXT_BYTES:
+                long_strings.append(range(string_start, offset + len(rest_of_string)))
 
         parts = chunk.translate(None, _NOT_SYNTAX).split(b'"')
         syntax = b"".join(parts[in_string::2])
@@ -61,6 +71,10 @@ def check_json_size(raw: bytes) -> None:
 
         start_of_string = chunk.rpartition(b'"')[2]
         string_bytes, is_plain = len(start_of_string), _is_plain(start_of_string)
+        string_start = offset + len(chunk) - len(start_of_string)
+    if len(raw) - sum(map(len, long_strings)) > MAX_SINGLE_STEP_BYTES:
+        raise too_large(f"more than {MAX_SINGLE_STEP_BYTES:,} bytes apart from its images")
+    return long_strings
 
 
 def too_large(what: str) -> ApiError:
@@ -68,7 +82,7 @@ def too_large(what: str) -> ApiError:
     return invalid_form(((), "BASE_TYPE_MAX_LENGTH", f"The request has {what}. Send less."))
 
 
-def _mask_escapes(chunk: bytes) -> bytes:
+def mask_escapes(chunk: bytes) -> bytes:
     """Replace escaped backslashes and quotes, so that each quote starts or ends a string."""
     if b"\\" not in chunk:
         return chunk

@@ -24,6 +24,7 @@ from hearth.core.errors import INVALID_JSON, ApiError, invalid_form
 from hearth.core.guilds import display_names
 from hearth.core.ids import MAX_ID
 from hearth.core.json_limits import check_json_size
+from hearth.core.long_strings import decode_in_steps
 from hearth.core.validation import (
     HAS_NULL_ITEMS,
     MAX_VISITS,
@@ -145,11 +146,11 @@ class StrictForm(Struct):
 def decode(form: type[F], raw: bytes) -> F:
     """Return a request of type `form` from its JSON; raise `ApiError` with 50035 or 50109."""
     raw = raw.removeprefix(BYTE_ORDER_MARK)
-    check_json_size(raw)
     if getattr(form, "is_strict", False):
         return _decode_strict(form, raw)
     if len(raw) > _LARGE_BYTES:
-        return _validate(_convert(form, _decode_untyped(raw)))
+        return convert_request(form, decode_untyped(raw))
+    check_json_size(raw)
     decoder = _decoders.get(form)
     if decoder is None:
         decoder = _decoders[form] = msgspec.json.Decoder(form, strict=False)
@@ -159,15 +160,15 @@ def decode(form: type[F], raw: bytes) -> F:
             raw.decode()
         value = decoder.decode(raw)
     except msgspec.ValidationError:
-        value = _convert(form, _decode_untyped(raw))
+        value = _convert(form, decode_untyped(raw))
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
         raise ApiError(INVALID_JSON) from error
     return _validate(value)
 
 
 def _decode_strict(form: type[F], raw: bytes) -> F:
-    data = _decode_untyped(raw)
-    _validate(_convert(form, data))
+    data = decode_untyped(raw)
+    convert_request(form, data)
     keys = [key for key, _ in json.loads(raw, object_pairs_hook=list, parse_int=str)]
     if len(keys) > len(set(keys)):
         raise invalid_form(((), "BASE_TYPE_INVALID", "A field appears twice. Send it once."))
@@ -201,7 +202,7 @@ def decode_query(form: type[F], fields: Mapping[str, str]) -> F:
             values.setdefault(name, []).append(text)
         else:
             values[name] = text
-    return _validate(_convert(form, values))
+    return convert_request(form, values)
 
 
 def parse_path_id(name: str, text: str) -> int:
@@ -214,11 +215,17 @@ def parse_path_id(name: str, text: str) -> int:
     raise invalid_form(*(problems or [coerce]))
 
 
-def _decode_untyped(raw: bytes) -> Any:
+def decode_untyped(raw: bytes) -> Any:
+    """Return a request's JSON as plain values; raise `ApiError` with 50035 or 50109."""
     try:
-        return msgspec.json.decode(raw)
+        return decode_in_steps(raw, check_json_size(raw))
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
         raise ApiError(INVALID_JSON) from error
+
+
+def convert_request(form: type[F], value: Any) -> F:
+    """Return a request of type `form` from plain values; raise `ApiError` with 50035."""
+    return _validate(_convert(form, value))
 
 
 def _convert(form: type[F], value: Any, *, repair: bool = True) -> F:

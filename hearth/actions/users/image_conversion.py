@@ -25,7 +25,7 @@ MAX_IMAGE_BYTES = 16 << 20
 )
 async def convert_image(scope: HumanScope, body: ImageConversion) -> ConvertedImage:
     """Crop and shrink an image or animation of up to 16 MiB. Nothing is stored."""
-    original = decode_image("image", body.image, MAX_IMAGE_BYTES)
+    original = await decode_image("image", body.image, MAX_IMAGE_BYTES)
     try:
         converted = await scope.runtime.images.convert(
             original, body.format, body.size, max_bytes=body.max_bytes, crop=body.crop

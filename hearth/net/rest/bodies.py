@@ -39,6 +39,9 @@ MAX_CACHED_QUERY_LENGTH = 64
 MAX_INLINE_BODY_BYTES = 1 << 17
 """Larger bodies are decoded in a thread, which the event loop can interrupt between steps."""
 
+MIN_KEPT_CHUNK_BYTES = 4096
+"""Smaller chunks are merged, or a body that arrives byte by byte would take 40 times its size."""
+
 Uploads = tuple[Upload, ...]
 
 Decoder = Callable[[Any, bytes], Any]
@@ -64,7 +67,7 @@ async def read_body(
     content_type = JSON if request.headers.get(CONTENT_TYPE) == JSON else request.content_type
     if operation.body_is_list:
         raw = await _read_all(request, max_bytes) or b"[]"
-        return await _decode_in_turn(len(raw), partial(decode, form, raw)), ()
+        return await _run_if_large(len(raw), partial(decode, form, raw)), ()
     if content_type == "multipart/form-data":
         return await _read_multipart(runtime, sender, request, operation, check, decode)
     raw = await _read_all(request, max_bytes)
@@ -74,7 +77,7 @@ async def read_body(
         return form(raw), ()
     # Webhook scripts often send JSON with the wrong content type, such as curl's default.
     if content_type == JSON or (operation.scope.token_in_path and raw.lstrip().startswith(b"{")):
-        return await _decode_in_turn(len(raw), partial(decode, form, raw)), ()
+        return await _run_if_large(len(raw), partial(decode, form, raw)), ()
     if content_type == "application/x-www-form-urlencoded":
         if len(raw) <= MAX_TEXT_BYTES and not _is_utf8(raw):
             raise _content_type_error("form is not UTF-8")
@@ -96,8 +99,8 @@ def _decode_query_cached(form: type[Struct], text: str) -> Struct:
     return decode_query(form, MultiDict(parse_qsl(text, keep_blank_values=True)))
 
 
-async def _decode_in_turn(size: int, decode: Callable[[], Any]) -> Any:
-    return decode() if size <= MAX_INLINE_BODY_BYTES else await compute_threads.run(decode)
+async def _run_if_large(size: int, work: Callable[[], Any]) -> Any:
+    return work() if size <= MAX_INLINE_BODY_BYTES else await compute_threads.run(work)
 
 
 async def _read_all(request: web.BaseRequest, max_bytes: int) -> bytes:
@@ -107,13 +110,18 @@ async def _read_all(request: web.BaseRequest, max_bytes: int) -> bytes:
         return content.read_nowait()  # Most bodies arrive together with their head.
     if (request.content_length or 0) > max_bytes:
         raise web.HTTPRequestEntityTooLarge(max_bytes)
-    body = bytearray()
+    chunks: list[bytes] = []
+    size = 0
     async for chunk in content.iter_any():
-        body += chunk
-        if len(body) > max_bytes:
+        chunks.append(chunk)
+        size += len(chunk)
+        if size > max_bytes:
             raise web.HTTPRequestEntityTooLarge(max_bytes)
+        if len(chunks) > 1 and len(chunks[-2]) < MIN_KEPT_CHUNK_BYTES:
+            chunks[-2:] = [b"".join(chunks[-2:])]
         await share_loop()  # The chunks of a compressed body come without a pause.
-    return bytes(body)
+    # Unlike other ways to copy megabytes, a join releases the GIL.
+    return await _run_if_large(size, partial(b"".join, chunks))
 
 
 def _is_utf8(raw: bytes) -> bool:
@@ -145,7 +153,7 @@ async def _read_multipart(
         raise _content_type_error("multipart body is malformed") from None
     await share_loop()
     size = sum(map(len, fields.values()))
-    return await _decode_in_turn(size, partial(_from_fields, operation, fields, decode)), files
+    return await _run_if_large(size, partial(_from_fields, operation, fields, decode)), files
 
 
 def _from_fields(operation: Operation, fields: MultiDict[bytes], decode: Decoder) -> Struct:

@@ -12,10 +12,16 @@ import msgspec
 from multidict import MultiMapping
 
 from hearth.core.errors import INVALID_API_VERSION, ROUTE_NOT_FOUND, ApiError
-from hearth.core.json_limits import check_json_size
+from hearth.core.json_limits import MAX_TEXT_BYTES
 from hearth.core.messages.models import MessageFlag
 from hearth.core.operations import Operation
-from hearth.core.serialization import BYTE_ORDER_MARK, decode, encode
+from hearth.core.serialization import (
+    BYTE_ORDER_MARK,
+    convert_request,
+    decode,
+    decode_untyped,
+    encode,
+)
 from hearth.net.rest.responses import ApiResponse, format_headers, parse_headers
 from hearth.runtime.dispatch import RequestContent
 
@@ -109,18 +115,15 @@ class LegacyDecoder:
 
     def decode(self, form: Any, raw: bytes) -> Any:
         """Decode a JSON body as `serialization.decode` does."""
-        if getattr(form, "is_strict", False) or not (self._from_query or _OLD_REQUEST.search(raw)):
+        # A search through megabytes would hold the GIL for too long.
+        may_be_old = self._from_query or len(raw) > MAX_TEXT_BYTES or _OLD_REQUEST.search(raw)
+        if getattr(form, "is_strict", False) or not may_be_old:
             return decode(form, raw)
-        check_json_size(raw)
-        try:
-            body = self._from_query | msgspec.json.decode(
-                raw.removeprefix(BYTE_ORDER_MARK), type=Json
-            )
+        body = decode_untyped(raw.removeprefix(BYTE_ORDER_MARK))
+        if isinstance(body, dict):  # A list has no old fields.
+            body = self._from_query | cast("Json", body)
             self._upgrade(body, getattr(form, "__struct_encode_fields__", ()))
-            raw = encode(body)
-        except (msgspec.DecodeError, UnicodeError, RecursionError):
-            pass  # A list has no old fields, and `decode` reports invalid JSON.
-        return decode(form, raw)
+        return convert_request(form, body)
 
     def _set_reason(self, reason: str) -> None:
         text = reason.strip()[:MAX_AUDIT_REASON_LENGTH].encode(errors="replace").decode()

@@ -10,7 +10,7 @@ import pytest
 from msgspec import inspect
 
 from hearth.actions.all import MODULES
-from hearth.core import json_limits
+from hearth.core import json_limits, long_strings
 from hearth.core.bots.commands.forms import CommandCreate, CommandList
 from hearth.core.errors import INVALID_FORM, ApiError, invalid_form
 from hearth.core.guilds.invite_targets import (
@@ -22,7 +22,7 @@ from hearth.core.guilds.invite_targets import (
 from hearth.core.json_limits import MAX_CONTAINERS, MAX_TEXT_BYTES, MAX_VALUES, check_json_size
 from hearth.core.messages.models import MessageCreateForm
 from hearth.core.operations import OPERATIONS
-from hearth.core.serialization import decode, encode
+from hearth.core.serialization import decode, decode_untyped, encode
 from hearth.core.text.unicode import normalize, truncate
 from hearth.core.users.auth.models import password_problem
 from hearth.core.webhooks.slack import SlackBlock, SlackBlockConverter, SlackMessage, from_slack
@@ -137,6 +137,7 @@ def test_lists_that_are_too_long_only_together_take_little_work():
         ('"🔥'.encode(), b"a", MAX_TEXT_BYTES, "a text"),
         (b'"\\ud83d\\udd25', b"a", MAX_TEXT_BYTES, "a text"),
         (b'"', b'\\"', MAX_TEXT_BYTES, "a text"),
+        pytest.param(b"[", b'"%b",' % (b"a" * 9000), 1000, "apart from", id="many texts"),
     ],
 )
 def test_expensive_json_is_rejected_before_it_is_decoded(start, part, count, cause):
@@ -163,6 +164,28 @@ def test_values_are_counted_exactly_across_chunks(monkeypatch):
         monkeypatch.setattr(json_limits, "MAX_VALUES", 7)
         with pytest.raises(ApiError):
             check_json_size(raw)
+
+
+def test_long_strings_are_decoded_in_pieces_as_they_would_be_whole(monkeypatch):
+    rng = random.Random(1)
+    monkeypatch.setattr(json_limits, "MAX_TEXT_BYTES", 100)
+    monkeypatch.setattr(json_limits, "MAX_CONTAINERS", 20)
+    for _ in range(300):
+        monkeypatch.setattr(json_limits, "_CHUNK_BYTES", rng.randrange(8, 30))
+        monkeypatch.setattr(long_strings, "PIECE_BYTES", rng.randrange(7, 30))
+        first, second = (
+            b"".join(rng.choices([b"A", b"\\/", b"\\n", b"\\u002B", b",[{"], k=150)) for _ in "ab"
+        )
+        raw = b'{"a":"\\"\\\\","b":[1,{"c":"%b"}],"d":"%b"}' % (first, second)
+        assert len(check_json_size(raw)) == 2
+        assert decode_untyped(raw) == json.loads(raw)
+
+
+def test_a_long_string_cannot_be_multiplied_or_be_a_key():
+    text, imitation = "a" * 2 * MAX_TEXT_BYTES, "\0long string 0"
+    assert decode_untyped(encode([text, imitation])) == [text, imitation]
+    with pytest.raises(ApiError, match="50035"):
+        decode_untyped(encode({text: 1}))
 
 
 def test_forms_are_unescaped_as_by_the_standard_library():

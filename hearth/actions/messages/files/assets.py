@@ -19,7 +19,7 @@ from hearth.core.messages.files.media_headers import MediaInfo
 from hearth.core.ports.errors import StorageError
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import Scope
-from hearth.util.fair_queue import FairQueue
+from hearth.util.fair_queue import FairQueue, compute_threads
 from hearth.util.outside_lock import outside_lock
 
 MAX_ASSET_BYTES = 8 << 20
@@ -32,7 +32,7 @@ IMAGE_BODY_BYTES = 12 << 20
 """Maximum size of a request with an image. Base64 makes it a third larger."""
 
 _decodings = FairQueue(sys.maxsize, per_person=1)
-"""Decoding a data URI takes the event loop, so each person's images go one after another."""
+"""A decoded image is in memory until it is stored, so each person's go one at a time."""
 
 
 async def as_chunks(data: bytes) -> AsyncIterator[bytes]:
@@ -48,10 +48,10 @@ async def store_blob(runtime: Runtime, data: bytes) -> Blob:
         raise error.to_api_error() from error
 
 
-def decode_image(field: str, data_uri: str, max_bytes: int) -> bytes:
+async def decode_image(field: str, data_uri: str, max_bytes: int) -> bytes:
     """Return the image file in a data URI; reject other data, naming `field`."""
     _check_size(field, data_uri, max_bytes)
-    data = parse_data_uri(data_uri)
+    data = await compute_threads.run(partial(parse_data_uri, data_uri))
     if data is None or sniff_image_type(data) is None:
         text = "Expected a data URI of a PNG, JPEG, GIF, WebP, AVIF or HEIC image."
         raise invalid_form(((field,), "IMAGE_INVALID", text))
@@ -77,7 +77,7 @@ async def _decode_and_store(
     runtime: Runtime, field: str, data_uri: str, max_bytes: int, sender_id: int
 ) -> tuple[Blob, MediaInfo]:
     async with _decodings.turn():
-        data = decode_image(field, data_uri, max_bytes)
+        data = await decode_image(field, data_uri, max_bytes)
         await charge_recent_bytes(runtime, sender_id, len(data))
         try:
             return await runtime.images.store_image(as_chunks(data), max_bytes)

@@ -34,6 +34,7 @@ _BRANDS: dict[bytes, InputImageType] = {
 """Brands of ISO base media files (ISO 23008-12, AV1 Image File Format)."""
 
 _DATA_URI = re.compile(r"data:[a-zA-Z0-9.+/-]{0,255};base64,")
+_BASE64_PIECE_LENGTH = 1 << 18
 
 
 def sniff_image_type(data: bytes) -> InputImageType | None:
@@ -65,9 +66,14 @@ def parse_data_uri(text: str) -> bytes | None:
     match = _DATA_URI.match(text)
     if match is None:
         return None
+    pieces: list[bytes] = []
     try:
-        return base64.b64decode(
-            text[match.end() :].replace("-", "+").replace("_", "/"), validate=True
-        )
+        # Between two pieces, and during the join, other threads get the GIL.
+        for start in range(match.end(), len(text), _BASE64_PIECE_LENGTH):
+            piece = text[start : start + _BASE64_PIECE_LENGTH].replace("-", "+").replace("_", "/")
+            if piece.endswith("=") and start + len(piece) < len(text):
+                return None
+            pieces.append(base64.b64decode(piece, validate=True))
     except ValueError:
         return None
+    return b"".join(pieces)

@@ -38,3 +38,9 @@ def test_data_uris() -> None:
     assert parse_data_uri(f"data:;base64,{text}") == PNG
     for wrong in (text, f"data:image/png,{text}", "data:image/png;base64,A", f"{text}\n", ""):
         assert parse_data_uri(wrong) is None
+
+
+def test_a_long_data_uri_has_padding_only_at_its_end() -> None:
+    data = bytes(range(256)) * 2000
+    assert parse_data_uri(f"data:;base64,{base64.urlsafe_b64encode(data).decode()}") == data
+    assert parse_data_uri(f"data:;base64,{'A' * ((1 << 18) - 1)}=AAAA") is None
