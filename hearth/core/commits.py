@@ -294,6 +294,10 @@ Entity = (
 _VISIBILITY_TYPES = frozenset({Guild, Channel, Role, Integration})
 
 
+def _affects_visibility(entity: Entity) -> bool:
+    return type(entity) in _VISIBILITY_TYPES and not _is_thread(entity)
+
+
 def _is_thread(entity: Entity) -> bool:
     return type(entity) is Channel and entity.is_thread
 
@@ -324,11 +328,16 @@ class Commit(Struct, gc=False):
     @property
     def changes_visibility(self) -> bool:
         """Return whether the commit may change which channels members see."""
-        for entities in (self.save, self.delete):
-            for entity in entities:
-                if type(entity) in _VISIBILITY_TYPES and not _is_thread(entity):
-                    return True
-        return False
+        return any(map(_affects_visibility, self.save)) or any(
+            map(_affects_visibility, self.delete)
+        )
+
+    def outdates_visibility_index(self, before: Snapshot) -> bool:
+        """Like `changes_visibility`, but False if channels are only moved, renamed or the like."""
+        saved = filter(_affects_visibility, self.save)
+        if not all(_keeps_access(before, entity) for entity in saved):
+            return True
+        return any(map(_affects_visibility, self.delete))
 
     def changes_user(self, user: User) -> bool:
         """Return whether a saved user is a change, as opposed to a copy for a guild's replicas."""
@@ -426,6 +435,13 @@ def share_empty_tables(snapshot: Snapshot) -> None:
     for name in snapshot.__struct_fields__:
         if name not in _CHANGED_IN_PLACE and getattr(snapshot, name) == EMPTY:
             setattr(snapshot, name, EMPTY)
+
+
+def _keeps_access(before: Snapshot, entity: Entity) -> bool:
+    """Return whether an entity is a channel with the same type and overwrites as before."""
+    if type(entity) is not Channel or (old := before.channels.get(entity.id)) is None:
+        return False
+    return (old.type, old.overwrites) == (entity.type, entity.overwrites)
 
 
 def apply_commit(before: Snapshot, commit: Commit) -> Snapshot:

@@ -1011,7 +1011,7 @@ class Runtime:
             self.evict([aggregate.id])
             aggregate.snapshot = aggregate.visibility = None
         elif aggregate.snapshot is not None and (commit.save or commit.delete):
-            rebuild = commit.changes_visibility
+            rebuild = commit.outdates_visibility_index(aggregate.snapshot)
             aggregate.set_snapshot(apply_commit(aggregate.snapshot, commit), rebuild=rebuild)
         if commit.members is None:
             self.notify_receivers(aggregate, old_visibility, commit)

@@ -500,6 +500,8 @@ def update_audits(before: Channel, after: Channel) -> list[AuditDraft]:
 
 def overwrite_audits(scope: GuildScope, before: Channel, after: Channel) -> list[AuditDraft]:
     """Return an audit entry for each changed overwrite."""
+    if before.overwrites == after.overwrites:
+        return []
     old = {overwrite.id: overwrite for overwrite in before.overwrites}
     new = {overwrite.id: overwrite for overwrite in after.overwrites}
     audits: list[AuditDraft] = []

@@ -120,6 +120,8 @@ def _diff_fields(
 
 
 def _diff_overwrites(old: Channel, new: Channel) -> Iterator[OverwriteChanged]:
+    if old.overwrites == new.overwrites:
+        return
     before = {overwrite.id: overwrite for overwrite in old.overwrites}
     after = {overwrite.id: overwrite for overwrite in new.overwrites}
     for id in sorted(before.keys() | after.keys()):
