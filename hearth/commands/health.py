@@ -44,8 +44,22 @@ def health(config: Path | None, data: str | None, timeout: int) -> None:
 def _find_socket(config: Path | None, data: str | None) -> Path:
     """Return the admin socket's path. Loading the settings would double the cost of a check."""
     named = os.environ.get("HEARTH_SERVER_DATA") if data is None else data
-    if config is None and named and os.path.exists(socket_path := Path(named, _SOCKET_NAME)):
+    if named is None and config is not None:
+        named = _peek_data_setting(config)
+    # A path that the settings would expand or reject leads to no socket as it is written.
+    if named and os.path.exists(socket_path := Path(named, _SOCKET_NAME)):
         return socket_path
     from hearth.commands.config import load_config
 
     return load_config(config, data).server.data / _SOCKET_NAME
+
+
+def _peek_data_setting(config: Path) -> str | None:
+    """Return `server.data` as a config file has it, or None if the file needs a closer look."""
+    import tomllib
+
+    try:
+        named = tomllib.loads(config.read_text())["server"]["data"]
+    except (OSError, ValueError, LookupError, TypeError):
+        return None
+    return named if isinstance(named, str) else None

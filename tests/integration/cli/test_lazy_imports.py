@@ -76,13 +76,19 @@ def test_the_list_of_commands_imports_none_of_them() -> None:
 
 def test_a_health_check_imports_no_store_or_settings(tmp_path: Path) -> None:
     server = Server(tmp_path / "data").start()
+    config = tmp_path / "hearth.toml"
+    config.write_text(f'[server]\ndata = "{server.data}"\n')
     try:
-        output, imports = run_and_list_imports("health", "--data", server.data)
+        checks = [
+            run_and_list_imports("health", *option)
+            for option in (("--data", server.data), ("--config", config))
+        ]
     finally:
         server.stop()
-    assert "is running" in output
-    assert "hearth.store" not in imports
-    assert "hearth.config" not in imports
+    for output, imports in checks:
+        assert "is running" in output
+        assert "hearth.store" not in imports
+        assert "hearth.config" not in imports
 
 
 def test_an_admin_command_imports_neither_the_others_nor_the_messages() -> None:
