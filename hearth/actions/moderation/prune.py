@@ -150,10 +150,14 @@ async def _prune_filters(
     snapshot, caller, user = scope.snapshot, scope.member, scope.aggregate.user
     exempt_ids = {scope.guild.owner_id, scope.caller.user_id}
 
+    # By role, because a large guild has nearly as many sets of roles as members.
     @cache
-    def may_remove(roles: tuple[int, ...]) -> bool:
+    def is_below_caller(*roles: int) -> bool:
         holder = Member(guild_id=scope.guild.id, user_id=0, joined_at_ms=0, roles=roles)
-        return included.issuperset(roles) and (caller is None or outranks(snapshot, caller, holder))
+        return caller is None or outranks(snapshot, caller, holder)
+
+    def may_remove(roles: tuple[int, ...]) -> bool:
+        return included.issuperset(roles) and is_below_caller() and all(map(is_below_caller, roles))
 
     def removable(members: Sequence[Member]) -> list[Member]:
         return [

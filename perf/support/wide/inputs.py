@@ -179,7 +179,8 @@ add(
     {"change": "overwrites", "channel_id": "{channel}", **_overwrites(100)},
 )
 add("preview_prune_guild|list_prunable_members with roles", query={"include_roles": _roles()})
-add("prune_guild with roles", {"include_roles": _roles()})
+# With any role left out, chance would decide how many members stay, and the job isn't tenfold.
+add("prune_guild with roles", {"include_roles": _roles(220)})
 
 # Settings
 MUTED = {"channel_overrides": {Many(400, "channels"): {"muted": True}}}
