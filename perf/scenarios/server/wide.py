@@ -16,12 +16,14 @@ from perf.support.wide.report import RANKINGS, Rows, format_rankings, format_row
 from perf.support.wide.rest import list_console_cases, list_rest_cases
 from perf.support.wide.rows import Part, Run
 from perf.support.wide.runner import measure_cases
+from perf.support.wide.voice import list_voice_cases
 from perf.support.wide.web.walk import measure_screens
 
 PARTS: dict[str, Part] = {
     "rest": partial(measure_cases, list_rest_cases),
     "console": partial(measure_cases, list_console_cases),
     "gateway": partial(measure_cases, list_gateway_cases),
+    "voice": partial(measure_cases, list_voice_cases),
     "cli": partial(measure_cases, list_cli_cases),
     "archive": partial(measure_cases, list_archive_cases),
     "client": measure_screens,

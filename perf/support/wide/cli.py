@@ -51,6 +51,7 @@ COMMANDS = {
     "admin guild show": "{guild}",
     "admin guild transfer": "{guild} {user}",
     "admin guild usage": "",
+    "admin import check": "guild.zip",
     "admin import list": "",
     "admin invite create": "{channel}",
     "admin invite delete": "{invite.code}",
@@ -90,11 +91,19 @@ COMMANDS = {
     "admin why": "{member} {channel} SEND_MESSAGES",
     "backups external": "",
     "backups key": "backup.key",
+    "backups list": "",
+    "backups run": "",
     "health": "",
     "proxy": "chat.example.org --for nginx",
     "upgrade-notes": "",
 }
 """The arguments of each command. Files are created in an empty directory."""
+
+PREPARATIONS = {
+    "admin import check": "admin guild export {guild} guild.zip",
+    "backups list": "backups run",
+}
+"""A command that runs first, in the same directory."""
 
 UNMEASURED = {
     "It needs a stopped server. `start`, `restore` and `repair` measure it.": """
@@ -102,7 +111,7 @@ UNMEASURED = {
     """,
     "It replaces the executable or the data.": "rollback, upgrade",
     "It needs the source of an import.": """
-        admin import bot, admin import check, admin import discard, admin import finish,
+        admin import bot, admin import discard, admin import finish,
         admin import pause, admin import report, admin import resume, admin import start,
         admin import status, admin import undo
     """,
@@ -110,7 +119,7 @@ UNMEASURED = {
         admin alert clear, admin author release, admin author restore, admin restriction keep,
         admin restriction lift
     """,
-    "It needs a backup destination.": "backups list, backups restore, backups run, backups test",
+    "It needs a backup destination.": "backups restore, backups test",
     "It needs a bot's program or files. `relay` measures the relay.": """
         bot health, bot map-ids, bot relay, bot run, bot token
     """,
@@ -127,11 +136,10 @@ UNMEASURED = {
 
 def list_cli_cases() -> Iterator[Case]:
     for command, arguments in COMMANDS.items():
-        yield Case(command, partial(_prepare, f"{command} {arguments}"))
+        yield Case(command, partial(_prepare, f"{command} {arguments}", PREPARATIONS.get(command)))
 
 
-async def _prepare(line: str, fixture: Fixture) -> Call:
-    words = (await fixture.filler.fill(line)).split()
+async def _prepare(line: str, preparation: str | None, fixture: Fixture) -> Call:
     folder = tempfile.mkdtemp(dir=fixture.copy.data.parent)
     inherited = {name: value for name, value in os.environ.items() if "HEARTH_" not in name}
     settings = {
@@ -139,9 +147,9 @@ async def _prepare(line: str, fixture: Fixture) -> Call:
         "HEARTH_HTTP_LISTEN": fixture.copy.url.removeprefix("http://"),
     }
 
-    async def run() -> None:
+    async def run(filled: str) -> None:
         process = await asyncio.create_subprocess_exec(
-            *module_command("hearth", *words),
+            *module_command("hearth", *filled.split()),
             cwd=folder,
             env=inherited | settings,
             stdin=subprocess.DEVNULL,
@@ -152,4 +160,6 @@ async def _prepare(line: str, fixture: Fixture) -> Call:
         if process.returncode:
             raise BenchmarkError(f"exit code {process.returncode}: {errors[-400:].decode()}")
 
-    return run
+    if preparation is not None:
+        await fixture.clients.run(run(await fixture.filler.fill(preparation)))
+    return partial(run, await fixture.filler.fill(line))

@@ -45,11 +45,15 @@ class Socket:
     def __init__(self, socket: aiohttp.ClientWebSocketResponse) -> None:
         self._socket = socket
 
+    async def post(self, op: int, data: object) -> None:
+        """Send a payload that has no answer."""
+        await self._socket.send_str(json.dumps({"op": op, "d": data}, separators=(",", ":")))
+
     async def send(self, op: int, data: object, until: str) -> str:
         """Send a payload, and return the first message that contains `until`."""
-        await self._socket.send_str(json.dumps({"op": op, "d": data}, separators=(",", ":")))
+        await self.post(op, data)
         async for message in self._socket:
-            if until in message.data:
+            if isinstance(message.data, str) and until in message.data:
                 return message.data
         raise BenchmarkError(f"the gateway closed with {self._socket.close_code}")
 
@@ -67,7 +71,9 @@ class Browser:
 
     def _session(self) -> aiohttp.ClientSession:
         if self._http is None:
-            self._http = aiohttp.ClientSession(self._url, auto_decompress=False)
+            self._http = aiohttp.ClientSession(
+                self._url, connector=aiohttp.TCPConnector(limit=0), auto_decompress=False
+            )
         return self._http
 
     async def request(self, method: str, path: str, **options: Any) -> None:
@@ -79,9 +85,9 @@ class Browser:
             async for _ in response.content.iter_any():
                 pass
 
-    async def connect(self) -> Socket:
+    async def connect(self, path: str) -> Socket:
         """Open a gateway connection."""
-        return Socket(await self._session().ws_connect("/gateway?v=10", max_msg_size=0))
+        return Socket(await self._session().ws_connect(path, max_msg_size=0))
 
     async def close(self) -> None:
         if self._http is not None:

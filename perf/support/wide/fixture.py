@@ -2,9 +2,15 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable, Coroutine
+from functools import partial
 from typing import Any, NamedTuple
 
+from hearth.core.voice.ports import MediaBackend, MediaListener, MediaSettings
+from hearth.net.voice.connection import VoiceConnection
+from hearth.net.voice.gateway import VoiceGateway
 from hearth.server.scheduler import start_job
+from hearth.sfu.media import open_media
+from hearth.sfu.transport.udp import bind_udp
 from perf.support.seed import create_token
 from perf.support.wide.clients import Browser, ClientThread, Socket
 from perf.support.wide.server import RunningCopy
@@ -13,6 +19,11 @@ from tests.support.growth.server import JOBS
 
 CONSUMERS = "unread", "attachments", "search", "crossposts", "notifications", "copies"
 """The jobs that follow what a request stores."""
+
+
+async def _open_media(listener: MediaListener) -> MediaBackend:
+    settings = MediaSettings(host="127.0.0.1", hosts=())
+    return open_media(listener, bind_udp("127.0.0.1", 0), settings)
 
 
 class Fixture:
@@ -26,6 +37,7 @@ class Fixture:
         self.browser = Browser(copy.url)
         self._runtime = copy.tenant.app.leader
         self._consumers: list[asyncio.Task[None]] = []
+        self._voice: VoiceGateway | None = None
 
     async def get_token(self, kind: str) -> str:
         """Return the Authorization header of a kind of user."""
@@ -39,9 +51,14 @@ class Fixture:
         is_bot = user_id in {*self.tenant.app.bots, self.copy.server.manifest.users["bot"]}
         return f"Bot {token}" if is_bot else token
 
-    async def connect(self) -> Socket:
+    async def connect(self, path: str = "/gateway?v=10") -> Socket:
         """Open a gateway connection without a session."""
-        return await self.clients.run(self.browser.connect())
+        return await self.clients.run(self.browser.connect(path))
+
+    def start_voice(self) -> None:
+        """Accept calls until the case ends. The media server stays on loopback."""
+        self._voice = VoiceGateway(self._runtime, _open_media)
+        self.copy.services.app.voice = partial(VoiceConnection, self._voice)
 
     def start_consumers(self) -> None:
         """Start them after the preparation, whose recipes do some of their work."""
@@ -55,6 +72,8 @@ class Fixture:
 
     async def aclose(self) -> None:
         await self.clients.run(self.browser.close())
+        if self._voice is not None:
+            await self._voice.close()
         await self.settle(0)
         for consumer in self._consumers:
             consumer.cancel()

@@ -22,15 +22,17 @@ class RunningCopy(NamedTuple):
     tenant: Tenant
     data: Path
     url: str
+    services: LeaderServices
 
     def is_intact(self) -> bool:
-        """Return whether the community still has its old channels, roles and members."""
+        """Return whether the community has its old channels, roles and members, and no call."""
         manifest = self.server.manifest
         aggregate = self.tenant.app.leader.aggregates.get(manifest.guild)
         if aggregate is None or (snapshot := aggregate.snapshot) is None:
             return False
         return (
-            snapshot.channels.keys() >= {manifest.forum, *manifest.channels}
+            self.services.app.voice is None  # A call would outlast its case.
+            and snapshot.channels.keys() >= {manifest.forum, *manifest.channels}
             and snapshot.roles.keys() >= {*manifest.roles}
             and snapshot.members.keys() >= {*manifest.users.values(), *manifest.crowd}
         )
@@ -55,4 +57,4 @@ async def run_copy(server: SweptServer) -> AsyncGenerator[RunningCopy]:
         await listener.open()
         stack.callback(listener.close)
         await tenant.call("get_guild")  # A community in use is in memory.
-        yield RunningCopy(server, tenant, data, listener.url)
+        yield RunningCopy(server, tenant, data, listener.url, services)

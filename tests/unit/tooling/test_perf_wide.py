@@ -9,7 +9,8 @@ from hearth.cli import main
 from hearth.core.operations import OPERATIONS
 from hearth.net.gateway.protocol import CLIENT_OPCODES
 from hearth.net.rest.archive.routes import ROUTES
-from perf.support.wide import archive, cli, gateway, inputs, rest
+from hearth.net.voice import protocol as voice_protocol
+from perf.support.wide import archive, cli, gateway, inputs, rest, voice
 from perf.support.wide.report import RANKINGS, format_rankings, rank
 from perf.support.wide.rows import Cost, Row
 from tests.support.growth.exceptions import UNMEASURED, listed
@@ -63,6 +64,18 @@ def test_each_long_list_has_a_case_in_which_it_grows() -> None:
 
 def test_each_opcode_has_a_case() -> None:
     assert {payload.op for payload in gateway.PAYLOADS.values()} == CLIENT_OPCODES
+
+
+def test_each_voice_opcode_has_a_case() -> None:
+    opcodes = {
+        *voice_protocol._HANDSHAKE_TYPES,
+        *voice_protocol._PAYLOAD_TYPES,
+        *voice_protocol.CLIENT_OPCODES,
+        voice_protocol.HEARTBEAT,
+        voice_protocol.MEDIA_SINK_WANTS,
+    }
+    cases = {payload.op for payload in voice.PAYLOADS.values()}
+    assert opcodes - cases == set().union(*voice.UNMEASURED.values())
 
 
 def test_each_command_has_a_case() -> None:
