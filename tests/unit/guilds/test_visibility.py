@@ -6,6 +6,7 @@ from time import thread_time
 import msgspec
 import pytest
 
+from hearth.core.commits import Commit
 from hearth.core.guilds.channels import Channel, ChannelType, Overwrite
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Guild, Snapshot
@@ -283,3 +284,22 @@ def test_calculating_200_channels_for_500_members_is_fast():
 
     # This takes about 1 ms on the machine of its author. Resolving each pair takes 120 ms.
     assert min(once() for _ in range(5)) < 0.010
+
+
+def test_only_a_change_of_access_outdates_the_index() -> None:
+    channel = Channel(id=1, guild_id=GUILD, type=ChannelType.GUILD_TEXT, name="a")
+    guild = Guild(id=GUILD, name="", owner_id=OWNER)
+    before = Snapshot(
+        guild=guild, channels={1: channel}, roles={}, members={}, users={}, presences={}
+    )
+    moved = msgspec.structs.replace(channel, position=5, name="b")
+
+    def outdates(*save, delete=()) -> bool:
+        return Commit(GUILD, 1, 1, save, delete).outdates_visibility_index(before)
+
+    assert not outdates(moved)
+    assert outdates(moved, role(7))
+    assert outdates(moved, delete=[role(7)])
+    hidden = (Overwrite(GUILD, 0, 0, VIEW),)
+    for change in {"id": 2}, {"type": ChannelType.GUILD_VOICE}, {"overwrites": hidden}:
+        assert outdates(msgspec.structs.replace(channel, **change))
