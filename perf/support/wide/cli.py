@@ -51,7 +51,6 @@ COMMANDS = {
     "admin guild show": "{guild}",
     "admin guild transfer": "{guild} {user}",
     "admin guild usage": "",
-    "admin import check": "guild.zip",
     "admin import list": "",
     "admin invite create": "{channel}",
     "admin invite delete": "{invite.code}",
@@ -99,10 +98,7 @@ COMMANDS = {
 }
 """The arguments of each command. Files are created in an empty directory."""
 
-PREPARATIONS = {
-    "admin import check": "admin guild export {guild} guild.zip",
-    "backups list": "backups run",
-}
+PREPARATIONS = {"backups list": "backups run"}
 """A command that runs first, in the same directory."""
 
 UNMEASURED = {
@@ -111,7 +107,7 @@ UNMEASURED = {
     """,
     "It replaces the executable or the data.": "rollback, upgrade",
     "It needs the source of an import.": """
-        admin import bot, admin import discard, admin import finish,
+        admin import bot, admin import check, admin import discard, admin import finish,
         admin import pause, admin import report, admin import resume, admin import start,
         admin import status, admin import undo
     """,
