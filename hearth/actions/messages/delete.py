@@ -64,7 +64,7 @@ async def delete_message(scope: MessageScope, message_id: int) -> None:
         return  # Report success to the operator. Authors get "Unknown Message" below.
     # A report or a delayed request names the old channel, and 404 would pass for a deletion.
     if deleted and scope.snapshot.guild and (moved := await follow_move(scope, message_id)):
-        scope = moved[0]
+        scope = moved
         await preload_messages(scope, [(scope.channel.id, message_id)])
     message = require_message(scope, message_id)
     if message.type in UNDELETABLE_TYPES:

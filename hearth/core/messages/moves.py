@@ -95,9 +95,11 @@ class MoveObject(Struct, gc=False, kw_only=True):
 
 
 class MovedMessageObject(Struct, kw_only=True):
-    """A message in its current channel. Null if it isn't known to have moved, or is hidden."""
+    """Where a message went. Both fields are null if it hasn't moved, or the caller can't follow."""
 
-    message: MessageObject | None
+    channel_id: str | None = None
+    message: MessageObject | None = None
+    """Null if it was deleted since."""
 
 
 def find_obstacle(message: Message, role_menu_ids: Container[int]) -> MoveObstacle | None:

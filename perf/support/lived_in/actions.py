@@ -7,9 +7,10 @@ import asyncio
 import time
 from collections.abc import Awaitable, Callable, Iterator
 from functools import partial
-from typing import NamedTuple
+from typing import Any, NamedTuple, get_args
 
 from hearth.core.ids import first_id
+from hearth.core.messages.moves import MAX_MOVED_MARKS, MoveWarning
 from hearth.core.operator.exports import FAILED
 from hearth.core.permissions import DEFAULT_PERMISSIONS, P
 from perf.support.harness import BenchmarkError, free_port
@@ -21,6 +22,7 @@ from tests.support.harness import PASSWORD, Client, Gateway
 WATCHERS = 20
 WEEK_S = 7 * 86_400
 BULK_SIZE = 200
+MOVE_SIZE = 100
 MENU_CLICKS = 1000
 MENU_CLICKS_S = 15
 """The goal is a minute. A faster pace is harder on the server, and keeps the benchmark short."""
@@ -44,6 +46,7 @@ def list_actions(probe: Probe) -> Iterator[Action]:
         _logins,
         _reads,
         _posts,
+        _moves,
         _role_menus,
         _edits,
         _operator,
@@ -203,6 +206,36 @@ def _posts(probe: Probe) -> Iterator[Action]:
         await gateway.send(3, {"status": "idle", "activities": [], "afk": False, "since": 0})
 
     yield Action("change the busy member's status", go_idle)
+
+
+def _moves(probe: Probe) -> Iterator[Action]:
+    manifest, call = probe.manifest, partial(probe.call, "owner")
+    general = f"/channels/{manifest.channels[0]}/messages"
+
+    async def move_and_undo(target_id: int, name: str) -> None:
+        page = await call("GET", f"{general}?limit=100")
+        older = await call("GET", f"{general}?before={page[-1]['id']}&limit=100")
+        ids = [each["id"] for each in (*page, *older) if _is_movable(each)][:MOVE_SIZE]
+        body = {"channel_id": str(target_id), "name": name, "messages": ids}
+        body |= {
+            "applied_tags": [str(manifest.tags[0])],
+            "accepted_warnings": get_args(MoveWarning),
+        }
+        moved = await call("POST", f"{general}/move", body)
+        undo = {"action_ids": [moved["action_id"]]}
+        await call("POST", f"/guilds/{manifest.guild}/actions/undo", undo)
+
+    for place, target_id in ("thread", manifest.channels[0]), ("post", manifest.forum):
+        yield Action(
+            f"move 100 messages to a {place} and back", partial(move_and_undo, target_id, place)
+        )
+
+
+def _is_movable(message: dict[str, Any]) -> bool:
+    """Leave out the popular messages too, whose reactions and votes exceed the limit."""
+    marks = sum(reaction["count"] for reaction in message.get("reactions", ()))
+    is_plain = message["type"] in (0, 19) and "thread" not in message and "poll" not in message
+    return is_plain and marks <= MAX_MOVED_MARKS
 
 
 async def _use_role_menu(probe: Probe, style: str) -> None:

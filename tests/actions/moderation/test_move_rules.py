@@ -92,7 +92,7 @@ async def test_authors_must_keep_access_to_their_messages(app: AppHarness) -> No
     await deny(app, blind, P.READ_MESSAGE_HISTORY, BOB)
     for target in HIDDEN, private, blind:
         extra = await refuse(app, MESSAGE_NOT_MOVABLE, form([id], target))
-        assert extra == {"reason": "author_access", "message_id": str(id)}
+        assert extra == {"reason": "author_access", "message_id": str(id), "author_id": str(BOB)}
     await call(app, "add_thread_member", CAT, channel_id=private, user_id=BOB)
     await move(app, [id], private)
     assert await contents(app, private) == ["text"]

@@ -112,6 +112,9 @@ async def test_links_and_replies_follow_each_move_but_tell_outsiders_nothing(
     await call(app, "delete_channel", ANN, channel_id=other)
     assert (await locate(app, goes, CAT), await locate(app, goes, BOB)) == (HIDDEN, None)
     assert (await listed(app, TEXT, BOB))[1]["referenced_message"] is None
+    # The notice still leads to the conversation once its first message is gone.
+    await call(app, "delete_message", CAT, channel_id=HIDDEN, message_id=goes)
+    assert (await locate(app, goes, CAT), await locate(app, goes, BOB)) == (HIDDEN, None)
 
 
 async def test_a_moved_reply_does_not_quote_its_old_channel(app: AppHarness) -> None:
@@ -162,7 +165,7 @@ async def test_a_new_post_belongs_to_its_asker(app: AppHarness) -> None:
 
 
 async def test_merging_closes_the_duplicate_and_reopens_the_original(app: AppHarness) -> None:
-    forum = await channel(app, type=15)
+    forum = await channel(app, type=15, questions=True)
     posts = [await thread(app, forum, BOB, message={"content": text}) for text in ("one", "two")]
     await say(app, CAT, "same here", posts[1])
     await call(app, "update_channel", ANN, {"archived": True}, channel_id=posts[0])
@@ -175,9 +178,11 @@ async def test_merging_closes_the_duplicate_and_reopens_the_original(app: AppHar
     assert await contents(app, posts[0]) == ["one", "two", "same here"]
     assert await contents(app, posts[1]) == ["Moved 2 messages."]
     assert await states() == [(False, False), (True, True)]
+    assert (await call(app, "get_channel", BOB, channel_id=posts[1]))["solved"]
     await undo(app, moved)
     assert await contents(app, posts[1]) == ["two", "same here"]
     assert await states() == [(False, False)] * 2
+    assert "solved" not in await call(app, "get_channel", BOB, channel_id=posts[1])
 
 
 @pytest.mark.parametrize("ending", ["author", "old address", "ban", "channel"])

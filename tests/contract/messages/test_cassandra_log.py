@@ -373,6 +373,38 @@ async def test_a_slow_channel_delays_only_itself(open_log: Open, then: str) -> N
     assert await texts(await open_log(GUILD)) == ([] if then == "purge" else ["third"])
 
 
+@pytest.mark.parametrize("trouble", ["slow", "deferred", "failed"])
+async def test_a_move_is_never_split(
+    open_log: Open, monkeypatch: pytest.MonkeyPatch, trouble: str
+) -> None:
+    log = await open_log(GUILD)
+    assert await post(log, 1, "text") is None
+    log._writer.max_load_wait_s = 0
+    load, reached, thaw = log._writer._load, asyncio.Event(), asyncio.Event()
+
+    async def load_late(entries: list[LogEntry]) -> object:
+        if entries[0].channel_id != CHANNEL:
+            reached.set()
+            await thaw.wait()
+            if trouble == "failed":
+                return unavailable_error("Timeout.")
+        return await load(entries)
+
+    monkeypatch.setattr(log._writer, "_load", load_late)
+    if trouble == "deferred":
+        post(log, 2, channel=11)
+        await wait_until(lambda: bool(log._writer._deferred))
+    added = put(log, entry(EntryKind.RESTORE, 1, "text", channel=11, has_next=True))
+    deleted = put(log, entry(EntryKind.DELETE, 1))
+    await reached.wait()
+    assert not (await asyncio.wait([added, deleted], timeout=0.2))[0]
+    thaw.set()
+    await asyncio.gather(added, deleted)
+    found = await log.fetch([(CHANNEL, 1), (11, 1)])
+    expected_id = CHANNEL if trouble == "failed" else 11
+    assert [decode_record(record).channel_id for record in found] == [expected_id]
+
+
 async def test_partitions_are_read_by_key_if_a_scan_fails(
     open_log: Open, monkeypatch: pytest.MonkeyPatch
 ) -> None:

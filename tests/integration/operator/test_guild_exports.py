@@ -25,7 +25,10 @@ async def test_a_community_moves_to_another_server(tmp_path: Path) -> None:
     guild, channel = old.guild("Den", "ann")
     form = aiohttp.FormData({"payload_json": json.dumps({"content": "Minutes ä"})})
     form.add_field("files[0]", b"of the meeting", filename="minutes.txt")
-    assert (await ann.call("POST", f"/channels/{channel}/messages", data=form)).status == 200
+    first = (await ann.post(f"/guilds/{guild}/channels", {"name": "first"})).body["id"]
+    sent_id = (await ann.call("POST", f"/channels/{first}/messages", data=form)).body["id"]
+    move = {"channel_id": str(channel), "messages": [sent_id]}
+    assert (await ann.post(f"/channels/{first}/messages/move", move)).status == 200
     assert (await ann.post(f"/guilds/{guild}/export", {"password": PASSWORD})).status == 200
     old.kill()
     await ann.close()
@@ -46,6 +49,9 @@ async def test_a_community_moves_to_another_server(tmp_path: Path) -> None:
     assert started.returncode == 0, started
     message = (await bob.get(f"/channels/{channel}/messages")).body[0]
     assert (message["content"], message["author"]["username"]) == ("Minutes ä", "ann")
+    (notice,) = (await bob.get(f"/channels/{first}/messages")).body
+    found = await bob.get(f"/guilds/{guild}/moved-messages/{notice['moved']['message_id']}")
+    assert found.body["message"]["channel_id"] == str(channel)
     async with aiohttp.ClientSession() as http, http.get(message["attachments"][0]["url"]) as got:
         assert await got.read() == b"of the meeting"
     assert new.admin_call("check_storage")["faults"] == []

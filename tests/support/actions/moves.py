@@ -50,4 +50,4 @@ async def contents(app: AppHarness, channel_id: int) -> list[str]:
 async def locate(app: AppHarness, message_id: int, who: int = ANN) -> int | None:
     """Return the channel that an old link leads a user to."""
     found = await call(app, "get_moved_message", who, guild_id=GUILD, message_id=message_id)
-    return found["message"] and int(found["message"]["channel_id"])
+    return found["channel_id"] and int(found["channel_id"])

@@ -601,6 +601,9 @@ async def many_messages(app: RoleMatrixEnv) -> dict[str, Any]:
 
 async def a_move(app: RoleMatrixEnv) -> dict[str, Any]:
     at = await a_message(app)
+    allowed = P.READ_MESSAGE_HISTORY | P.SEND_MESSAGES | P.CREATE_PUBLIC_THREADS
+    path = f"/channels/{at['channel_id']}/permissions/{app.guild}"
+    await app.do("PUT", path, type=0, allow=allowed, deny=0)
     body = {"messages": [at["message_id"]], "channel_id": at["channel_id"], "name": "Aside"}
     return {**at, "json": body}
 

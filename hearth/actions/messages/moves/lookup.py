@@ -1,9 +1,14 @@
 """Follows old links and replies to messages that have moved."""
 
-from hearth.actions.messages.render import decode_messages, render_messages, try_fetch_message
+from hearth.actions.messages.render import (
+    decode_messages,
+    fetch_messages,
+    render_messages,
+    try_fetch_message,
+)
 from hearth.core.errors import ApiError
 from hearth.core.messages.models import Message
-from hearth.core.messages.moves import MovedMessageObject
+from hearth.core.messages.moves import MessageLocation, MovedMessageObject
 from hearth.core.operations import operation
 from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
@@ -20,9 +25,11 @@ async def find_message(runtime: Runtime, channel_id: int, message_id: int) -> Me
 async def find_moved_message(runtime: Runtime, message_id: int) -> Message | None:
     """Return a message that has a stored location. The caller must check access to its channel."""
     location = (await runtime.metadata.get_message_locations([message_id])).get(message_id)
-    if location is None:
-        return None
-    records = await runtime.log.fetch([(id, message_id) for id in location.channel_ids])
+    return None if location is None else await _fetch(runtime, location)
+
+
+async def _fetch(runtime: Runtime, location: MessageLocation) -> Message | None:
+    records = await runtime.log.fetch([(id, location.id) for id in location.channel_ids])
     return next(iter(decode_messages(records)), None)
 
 
@@ -36,18 +43,19 @@ async def enter_channel(scope: GuildScope, channel_id: int) -> MessageScope:
     return entered
 
 
-async def follow_move(scope: GuildScope, message_id: int) -> tuple[MessageScope, Message] | None:
-    """Return a moved message and the caller's scope there, unless they can't read it."""
-    message = await find_moved_message(scope.runtime, message_id)
-    if message is None:
+async def follow_move(scope: GuildScope, message_id: int) -> MessageScope | None:
+    """Return the caller's scope in a moved message's channel, unless they can't read that."""
+    location = (await scope.runtime.metadata.get_message_locations([message_id])).get(message_id)
+    if location is None:
         return None
+    message = await _fetch(scope.runtime, location)
     try:
-        entered = await enter_channel(scope, message.channel_id)
+        entered = await enter_channel(scope, (message or location).channel_id)
     except ApiError as exc:
         if exc.error.status >= 500:
             raise
         return None
-    return (entered, message) if entered.has_permission(P.READ_MESSAGE_HISTORY) else None
+    return entered if entered.has_permission(P.READ_MESSAGE_HISTORY) else None
 
 
 @operation(
@@ -58,9 +66,11 @@ async def get_moved_message(scope: GuildScope, message_id: int) -> MovedMessageO
 
     One that the caller can't read looks like a deleted one.
     """
-    found = await follow_move(scope, message_id)
-    if found is None:
-        return MovedMessageObject(message=None)
-    entered, message = found
-    (rendered,) = await render_messages(entered, [message], cold=True)
-    return MovedMessageObject(message=rendered)
+    entered = await follow_move(scope, message_id)
+    if entered is None:
+        return MovedMessageObject()
+    messages = await fetch_messages(entered, [message_id])
+    rendered = await render_messages(entered, messages, cold=True)
+    return MovedMessageObject(
+        channel_id=str(entered.channel.id), message=next(iter(rendered), None)
+    )

@@ -32,8 +32,10 @@ TARGET_PERMISSIONS = SOURCE_PERMISSIONS | P.SEND_MESSAGES
 
 def refusal(obstacle: MoveObstacle, message: Message | None = None) -> ApiError:
     """Return the error for a move that no confirmation allows."""
-    culprit = {} if message is None else {"message_id": str(message.id)}
-    return ApiError(MESSAGE_NOT_MOVABLE, {"reason": obstacle, **culprit})
+    details: dict[str, str] = {"reason": obstacle}
+    if message is not None:
+        details |= {"message_id": str(message.id), "author_id": str(message.author_id)}
+    return ApiError(MESSAGE_NOT_MOVABLE, details)
 
 
 async def require_movable(

@@ -13,6 +13,7 @@ from hearth.actions.messages.delete import delete_messages
 from hearth.actions.messages.moves.transfer import Transfer
 from hearth.actions.messages.render import load_message_users
 from hearth.actions.messages.system_messages import find_by_step_nonce, step_nonce
+from hearth.actions.threads.answers import StalePosts
 from hearth.actions.threads.purge import ThreadSweep, remove_thread
 from hearth.core.errors import UNAUTHORIZED, ApiError
 from hearth.core.messages.events import MessageCreate
@@ -36,9 +37,13 @@ class PendingMove(Struct, kw_only=True):
     is_undo: bool = False
 
 
-def move_step(scope: GuildScope, pending: PendingMove) -> Step:
-    """Return the step to store with the new locations."""
-    return batch_step("finish_move", scope.guild.id, pending)
+def move_steps(scope: GuildScope, pending: PendingMove) -> list[Step]:
+    """Return the steps to store with the new locations."""
+    steps = [batch_step("finish_move", scope.guild.id, pending)]
+    if pending.move.solved_source:
+        posts = StalePosts([pending.move.source_id])
+        steps.append(batch_step("refresh_post_summaries", scope.guild.id, posts))
+    return steps
 
 
 # On a crash: an outbox entry repeats the step.

@@ -20,7 +20,7 @@ from hearth.actions.moderation.moves.checks import (
     refusal,
     require_movable,
 )
-from hearth.actions.moderation.moves.finish import PendingMove, move_step
+from hearth.actions.moderation.moves.finish import PendingMove, move_steps
 from hearth.actions.moderation.moves.plan import plan_move
 from hearth.actions.threads.forum_tags import validate_tags
 from hearth.actions.threads.start import new_thread, plan_thread
@@ -36,7 +36,7 @@ from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.channels import FORUM_TYPES, TEXT_CHANNELS, Channel, ChannelType
 from hearth.core.idempotency import Action
 from hearth.core.messages.models import USER_MESSAGE_TYPES, Message
-from hearth.core.messages.moves import MAX_MOVED_MESSAGES, MoveForm, MoveObject
+from hearth.core.messages.moves import MAX_MOVED_MESSAGES, MoveForm, MoveObject, get_root
 from hearth.core.moderation.undo.models import MessagesMoved, ModeratorAction
 from hearth.core.operations import operation
 from hearth.core.permissions import P
@@ -90,6 +90,7 @@ async def move_messages(scope: MessageScope, body: MoveForm) -> MoveObject:
         message_ids=ids,
         created_target=body.name is not None,
         locked_source=body.messages is None and not source.locked,
+        solved_source=body.messages is None and _can_answer(scope, target),
     )
     action = ModeratorAction(
         id=runtime.make_id(),
@@ -110,7 +111,10 @@ async def move_messages(scope: MessageScope, body: MoveForm) -> MoveObject:
     elif target.archived:
         plan.reopen(scope, target)
     if body.messages is None:
-        plan.save.append(replace(as_archived(scope.thread, runtime.wall_ms()), locked=True))
+        closed = replace(as_archived(scope.thread, runtime.wall_ms()), locked=True)
+        plan.save.append(
+            replace(closed, answer_post_id=target.id) if move.solved_source else closed
+        )
         plan.events.append(ThreadUpdate(source.id))
 
     pending = PendingMove(
@@ -119,7 +123,7 @@ async def move_messages(scope: MessageScope, body: MoveForm) -> MoveObject:
         user_id=scope.caller.user_id,
         is_widening="readers" in warnings or "age_restriction" in warnings,
     )
-    async with follow_up_in_batches(scope, [move_step(scope, pending)]) as entries:
+    async with follow_up_in_batches(scope, move_steps(scope, pending)) as entries:
         await scope.commit(
             save=plan.save,
             store_only=[action, *plan.store_only, *entries],
@@ -182,6 +186,14 @@ async def _draft_thread(
         thread = new_thread(parent, parent.runtime.make_id(), kind, body)
     await screen_title(parent, thread)
     return thread
+
+
+def _can_answer(scope: MessageScope, target: Channel) -> bool:
+    """Return whether a merged post is an open question, which the target post then answers."""
+    post, snapshot = scope.channel, scope.snapshot
+    is_open = get_root(snapshot, post).questions and not (post.answer_id or post.answer_post_id)
+    is_post = get_root(snapshot, target).type in FORUM_TYPES
+    return is_open and is_post and target.answer_post_id is None
 
 
 def _list_founders(parent: MessageScope, thread: Channel, messages: Sequence[Message]) -> list[int]:

@@ -121,12 +121,12 @@ class UndoCommit(Struct):
             changes = [FieldChange("restored_members", None, len(pairs))]
             self.audit.append(AuditDraft(AuditAction.MEMBER_UPDATE, None, changes))
         for move in step.moves:
-            plan, move_step = await plan_move_back(step, move)
+            plan, steps = await plan_move_back(step, move)
             self.save += plan.save
             self.beside += plan.store_only
             self.audit += plan.audit
             self.events += plan.events
-            self.move_steps.insert(0, move_step)  # The oldest move has the final location.
+            self.move_steps[:0] = steps  # The oldest move has the final location.
         for item in step.effects:
             if item.kind == "messages":
                 author = int(item.user_id) if item.user_id else None

@@ -3,7 +3,7 @@
 from msgspec.structs import replace
 
 from hearth.actions.messages.render import decode_messages
-from hearth.actions.moderation.moves.finish import PendingMove, move_step
+from hearth.actions.moderation.moves.finish import PendingMove, move_steps
 from hearth.actions.moderation.moves.plan import MovePlan, plan_move
 from hearth.actions.moderation.undo.step import UndoStep
 from hearth.core.moderation.undo.forms import EffectStatus
@@ -24,7 +24,7 @@ async def revert_move(step: UndoStep, effect: MessagesMoved) -> None:
         status = "changed"
     else:
         allowed = all(step.has_permission(P.MANAGE_MESSAGES, id) for id in channel_ids)
-        if effect.locked_source:
+        if effect.locked_source or effect.solved_source:
             allowed &= step.has_permission(P.MANAGE_THREADS, effect.source_id)
         status = step.get_status(allowed=allowed)
     if status == "ready":
@@ -47,8 +47,8 @@ async def _list_in_target(step: UndoStep, effect: MessagesMoved) -> list[int]:
     return [id for id in effect.message_ids if locations.get(id) == effect.target_id]
 
 
-async def plan_move_back(step: UndoStep, effect: MessagesMoved) -> tuple[MovePlan, Step]:
-    """Return the changes and the outbox step that undo an accepted move."""
+async def plan_move_back(step: UndoStep, effect: MessagesMoved) -> tuple[MovePlan, list[Step]]:
+    """Return the changes and the outbox steps that undo an accepted move."""
     scope, runtime = step.scope, step.scope.runtime
     ids = await _list_in_target(step, effect)
     step.draft.message_channels |= dict.fromkeys(ids, effect.source_id)
@@ -62,10 +62,13 @@ async def plan_move_back(step: UndoStep, effect: MessagesMoved) -> tuple[MovePla
     plan = await plan_move(
         scope, messages, source=target, target_id=source.id, action_id=runtime.make_id()
     )
-    if effect.locked_source and source.locked:
+    reverted = replace(source, locked=False) if effect.locked_source else source
+    if effect.solved_source and source.answer_post_id == target.id:
+        reverted = replace(reverted, answer_post_id=None)
+    if reverted != source:
         await runtime.archived_threads.load(scope.aggregate, source.id)
-        plan.reopen(scope, replace(source, locked=False))
+        plan.reopen(scope, reverted)
     pending = PendingMove(
         move=effect, action_id=step.action.id, user_id=scope.caller.user_id, is_undo=True
     )
-    return plan, move_step(scope, pending)
+    return plan, move_steps(scope, pending)

@@ -125,6 +125,8 @@ class MessagesMoved(Struct, frozen=True, tag="messages_moved", kw_only=True):
     message_ids: tuple[int, ...]
     created_target: bool = False
     locked_source: bool = False
+    solved_source: bool = False
+    """Whether the target became the answer of the merged post."""
 
 
 Effect = (

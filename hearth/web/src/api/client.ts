@@ -202,6 +202,7 @@ export async function request<T = unknown>(method: string, path: string, options
         continue;
       }
     }
+    refusal.details = data;
     const why = (data as { automod?: Blocked } | null)?.automod;
     if (why) refusal.message = blockedWords(why);
     throw refusal;

@@ -9,6 +9,7 @@ export const messages = texts("messages", {
   reactors: "View reactions",
   reply: "Reply",
   forward: "Forward",
+  move: "Move",
   publish: "Publish",
   published: "published",
   followed: "COMMUNITY",
@@ -139,6 +140,7 @@ export const messages = texts("messages", {
     group: "This is the start of the group.",
   },
   system: {
+    moved: { one: "{name} moved {count} message.", other: "{name} moved {count} messages." },
     paused: "{name} paused invites or direct messages.",
     resumed: "{name} turned off security actions.",
     raid: "{name} removed accounts involved in a raid.",

@@ -19,6 +19,10 @@ export const moderationNotices = texts("moderationNotices", {
       one: "{by} deleted {count} message of yours in {place}.",
       other: "{by} deleted {count} messages of yours in {place}.",
     },
+    messages_moved: {
+      one: "{by} moved {count} message of yours to {place}.",
+      other: "{by} moved {count} messages of yours to {place}.",
+    },
     messages_restored: {
       one: "{count} message of yours in {place} was restored.",
       other: "{count} messages of yours in {place} were restored.",

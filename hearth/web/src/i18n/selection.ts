@@ -7,6 +7,7 @@ export const selection = texts("selection", {
   cancel: "Cancel selection",
   limit: "You've reached the limit for selected messages ({count}).",
   notForwarded: "Polls and system messages can't be forwarded, so they were left out.",
+  notMoved: "System messages can't be moved, so they were left out.",
   remove: {
     title: { one: "Delete {count} message?", other: "Delete {count} messages?" },
     own: "Deleted messages disappear for everyone. You have a few seconds to undo this.",

@@ -36,6 +36,7 @@ export const threads = texts("threads", {
   pin: "Pin post",
   unpin: "Unpin post",
   fullView: "Open in full view",
+  merge: "Merge into…",
   copyLink: "Copy link",
   transcript: { save: "Save as text", saving: "Collecting the messages…", file: "File: {name}" },
   deleteTitle: "Delete “{name}”?",

@@ -73,6 +73,7 @@ export const undo = texts("undo", {
     guildRetention: "Changed the community's retention rule",
     guildChanged: "Removed the channel from the community settings",
     messages: { one: "Deleted {count} message in {channel}", other: "Deleted {count} messages in {channel}" },
+    messagesMoved: { one: "Moved {count} message from {channel}", other: "Moved {count} messages from {channel}" },
     messagesBy: { one: "Deleted {count} message by {people}", other: "Deleted {count} messages by {people}" },
     messagesByIn: { one: "Deleted {count} message by {people} in {channel}", other: "Deleted {count} messages by {people} in {channel}" },
   },

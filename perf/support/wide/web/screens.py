@@ -110,6 +110,7 @@ SCREENS: dict[str, tuple[Step, ...]] = {
     "dialog reactors": (*MESSAGE_MENU, click("View reactions")),
     "dialog forward": (*MESSAGE_MENU, click("Forward")),
     "dialog quote": (*MESSAGE_MENU, click("Quote")),
+    "dialog move": (*MESSAGE_MENU, click("Move")),
     "dialog report": (*MESSAGE_MENU, click("Report message")),
     "dialog contact": (CHANNEL, press("header [aria-haspopup=menu]"), click("Contact the mod")),
     "dialog follow": (go("/channels/{guild}/{news}"), click("Follow")),

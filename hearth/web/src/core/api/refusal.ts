@@ -6,6 +6,8 @@ export class Refusal extends Error {
   readonly code: number;
   /** One sentence for each invalid field, by path such as "username". */
   readonly fields: Record<string, string>;
+  /** The whole response, for errors that carry more than a sentence. */
+  details: unknown;
 
   constructor(status: number, code: number, message: string, fields: Record<string, string> = {}) {
     super(message);

@@ -650,7 +650,7 @@ export type MoveNoticeObject = { count: number; message_id: string };
 
 export type MoveObject = { action_id: string; channel_id: string; message_id: string; count: number };
 
-export type MovedMessageObject = { message: MessageObject | null };
+export type MovedMessageObject = { channel_id: string | null; message: MessageObject | null };
 
 export type MuteConfig = { end_time: string | null; selected_time_window: number | null };
 

@@ -78,6 +78,7 @@ export type NoticeKind =
   | "nickname"
   | "thread_deleted"
   | "messages_deleted"
+  | "messages_moved"
   | "messages_restored";
 
 /** A moderator's action against the user or their messages. */

@@ -67,6 +67,7 @@ export function menuOf(message: Message, of: Channel, row: Element, pressed?: El
         },
       can.forward && { text: words.forward, icon: "forward", run: can.forward },
       canQuote && { text: markup.quote.action, icon: "quote", fold: "always", run: () => openDialog({ kind: "quote", message }) },
+      can.move && { text: words.move, icon: "move", fold: "phone", run: can.move },
       can.select && { text: words.select, icon: "check", run: can.select },
       can.thread && { text: threadLinks.start, icon: "thread", fold: "phone", run: can.thread },
       can.publish && { text: words.publish, icon: "megaphone", run: can.publish },

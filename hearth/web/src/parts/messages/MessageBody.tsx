@@ -38,6 +38,7 @@ import { Forwarded } from "./copies/Forwarded.tsx";
 
 const SOURCE_MESSAGE_DELETED = 1 << 3;
 
+const MovedLink = lazy(() => import("./moves/MovedLink.tsx"));
 const UnderMessage = lazy(() => import("../threads/UnderMessage.tsx"));
 const Poll = later(() => import("./polls/Poll.tsx"));
 const PageBar = later(() => import("./pages/PageBar.tsx"));
@@ -102,6 +103,13 @@ export function MessageBody(props: Place & { elementId?: string }): JSX.Element 
         return (
           <p class={styles.system}>
             <SystemText message={props.message} name={props.name} channel={props.channel} />{" "}
+            <Show when={props.message.moved}>
+              {(moved) => (
+                <Suspense>
+                  <MovedLink guildId={props.channel.guild_id} messageId={moved().message_id} />{" "}
+                </Suspense>
+              )}
+            </Show>
             <time class={styles.time} title={full(sentMs(props.message))}>
               {stamp(sentMs(props.message), today())}
             </time>

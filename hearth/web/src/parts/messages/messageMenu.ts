@@ -36,7 +36,7 @@ const WRITTEN = new Set([0, 19, 20, 23]);
 const UNDELETABLE = new Set([1, 2, 3, 4, 5, 21]);
 
 export function isWrittenByPerson(message: Message): boolean {
-  return WRITTEN.has(message.type);
+  return WRITTEN.has(message.type) && !message.moved;
 }
 
 export const isEphemeral = (message: Message) => Boolean(message.flags & MessageFlag.EPHEMERAL);
@@ -65,6 +65,7 @@ export interface MessageActions {
   reply?: () => void;
   thread?: () => void;
   forward?: () => void;
+  move?: () => void;
   publish?: () => void;
   endPoll?: () => void;
   edit?: () => void;
@@ -117,6 +118,7 @@ export function actionsOf(message: Message, of: Channel): MessageActions {
   const { poll, flags } = message;
   const copiable = written && !poll && !(flags & MessageFlag.LOADING);
   if (copiable && may(channel, "READ_MESSAGE_HISTORY")) found.forward = () => openDialog({ kind: "forward", messages: [message] });
+  if (written && of.guild_id && may(channel, "MANAGE_MESSAGES") && may(channel, "READ_MESSAGE_HISTORY")) found.move = () => openDialog({ kind: "move", source: of, messages: [message] });
   const unpublished = copiable && of.type === ChannelType.ANNOUNCEMENT && !message.message_snapshots && !(flags & (MessageFlag.PUBLISHED | MessageFlag.FOLLOWED));
   if (unpublished && may(channel, "SEND_MESSAGES") && (own || may(channel, "MANAGE_MESSAGES"))) found.publish = () => ask("askToPublish", message);
   if (own && poll && !poll.results?.is_finalized && !isReadOnly(of.guild_id) && !dmLockOf(channel)) found.endPoll = () => ask("askToEndPoll", message);

@@ -14,6 +14,7 @@ export function systemSentence(message: Message, authorName: string, channel: Ch
   const name = isolate(authorName);
   const text = isolate(message.content);
   const other = message.mentions[0] ? isolate(nameIn(guildId, message.mentions[0].id)) : words.someone;
+  if (message.moved) return words.moved({ name, count: message.moved.count });
   switch (message.type) {
     case 1:
       return words.added({ name, other });

@@ -56,6 +56,7 @@ export function deedOf<By extends Parameters<Deeds["community"]>[0]["by"]>(entry
   const rules = { by, channel: channelOf(id), target: options.type === "1" ? nameIn(guildId, options.id ?? "") : `@${options.role_name ?? "everyone"}`.replace(/^@@/, "@") };
   const code = String(value(entry, "code", "old_value") ?? value(entry, "code", "new_value") ?? "");
   const where = channelOf(options.channel_id);
+  if (entry.changes?.[0]?.key === "moved_messages") return deeds.messagesMoved({ by, channel: channelOf(id) });
   if (entry.changes?.[0]?.key === "restored_messages") return deeds.restored({ by });
   if (entry.changes?.[0]?.key === "restored_members") return deeds.returnedMany({ by });
   if (entry.changes?.[0]?.key === "restored") {

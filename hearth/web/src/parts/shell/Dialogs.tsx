@@ -47,6 +47,7 @@ import { ViewAs } from "../moderation/members/ViewAs.tsx";
 
 const EditChannelStatus = lazyForm(() => import("../voice/EditChannelStatus.tsx"));
 const EditVoiceRoom = lazyForm(() => import("../voice/EditVoiceRoom.tsx"));
+const Move = lazy(() => import("../messages/moves/Move.tsx"));
 const StageTopic = lazyForm(() => import("../voice/StageTopic.tsx"));
 const SharePage = lazy(() => import("../messages/pages/SharePage.tsx"));
 const PageHistory = lazy(() => import("../messages/pages/PageHistory.tsx"));
@@ -122,6 +123,7 @@ export default function Dialogs(): JSX.Element {
         <Match when={of("poll")}>{(asked) => <NewPoll channelId={asked().channelId} onClose={closeDialog} />}</Match>
         <Match when={of("voters")}>{(asked) => <Voters message={asked().message} onClose={closeDialog} />}</Match>
         <Match when={of("forward")}>{(asked) => <Forward messages={asked().messages} onDone={asked().onDone} onClose={closeDialog} />}</Match>
+        <Match when={of("move")} keyed>{(asked) => <Move {...asked} onClose={closeDialog} />}</Match>
         <Match when={of("follow")}>{(asked) => <Follow channelId={asked().channelId} onClose={closeDialog} />}</Match>
         <Match when={of("soundboard")}>
           <Soundboard onClose={closeDialog} />

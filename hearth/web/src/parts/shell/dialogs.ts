@@ -1,7 +1,7 @@
 // The open dialog, one at a time, and the question that may lie over it.
 import { createSignal, type JSX } from "solid-js";
 import type { Shared } from "../../core/messages/shared.ts";
-import type { Emoji, Id, Message } from "../../core/api/types.ts";
+import type { Channel, Emoji, Id, Message } from "../../core/api/types.ts";
 import type { Spot } from "../../ui/Menu.tsx";
 import type { ChannelTab } from "../guilds/channels/channelTabs.ts";
 
@@ -39,6 +39,7 @@ export type Asked =
   | { kind: "pageHistory"; message: Message }
   | { kind: "poll"; channelId: Id }
   | { kind: "voters"; message: Message }
+  | { kind: "move"; source: Channel; messages?: Message[]; onDone?: () => void }
   | { kind: "forward"; messages: Message[]; onDone?: () => void }
   | { kind: "follow"; channelId: Id }
   | { kind: "soundboard" }

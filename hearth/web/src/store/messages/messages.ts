@@ -39,8 +39,10 @@ export { changes };
 const viewed = new Set<Id>();
 /** The channels that were on screen, the most recent last. */
 const left = new Set<Id>();
-/** Messages that were deleted a short time ago. A page that was already on its way must not bring them back. */
-const gone = new Set<Id>();
+/** Messages that were deleted a short time ago, with their channel. A page that was already on its way must not bring them back. */
+const gone = new Map<Id, Id>();
+/** A moved message is gone only from its old channel. */
+const isGone = (id: Id, channelId: Id) => gone.get(id) === channelId;
 
 /** Events that changed a message since the start, and the number of the last one for each message. */
 let events = 0;
@@ -75,7 +77,7 @@ export function put(list: Message[]): void {
   setMessages(
     produce((all) => {
       for (const message of list) {
-        if (gone.has(message.id)) continue;
+        if (isGone(message.id, message.channel_id)) continue;
         for (const user of [message.author, ...(message.message_snapshots?.[0]?.message ?? message).mentions, message.referenced_message?.author]) learn(user);
         all[message.id] = message;
       }
@@ -94,11 +96,11 @@ export function place(
 ): void {
   batch(() => {
     // Events that overtook the page had nothing to change yet.
-    stale ||= (full.atEnd && (skipped.get(channelId) ?? 0) > since) || page.some(({ id }) => !messages[id] && !gone.has(id) && (changed.get(id) ?? 0) > since);
+    stale ||= (full.atEnd && (skipped.get(channelId) ?? 0) > since) || page.some(({ id }) => !messages[id] && !isGone(id, channelId) && (changed.get(id) ?? 0) > since);
     stale ||= (gaps.get(channelId) ?? 0) > since;
     // Events that arrived since the request are newer than the page.
     put(page.filter(({ id }) => !messages[id] || (changed.get(id) ?? 0) <= since));
-    const ids = page.map((message) => message.id).filter((id) => !gone.has(id));
+    const ids = page.map((message) => message.id).filter((id) => !isGone(id, channelId));
     const was = stretches[channelId];
     if (!was || where === "around" || where === "newest") {
       // Events that arrived while the page was loading are newer, and stay.
@@ -173,8 +175,8 @@ function change(id: Id, how: (message: Message) => void): void {
 
 function remove(channelId: Id, ids: Id[]): void {
   if (viewed.has(channelId)) setChanges((count) => count + 1);
-  for (const id of ids) gone.add(id);
-  if (gone.size > 5000) for (const id of [...gone].slice(0, 2500)) gone.delete(id);
+  for (const id of ids) gone.set(id, channelId);
+  if (gone.size > 5000) for (const id of [...gone.keys()].slice(0, 2500)) gone.delete(id);
   const lost = new Set(ids);
   batch(() => {
     if (stretches[channelId]) setStretches(channelId, "ids", (all) => all.filter((id) => !lost.has(id)));
@@ -236,14 +238,14 @@ export const reducers: Reducers = {
     Object.keys(stretches).forEach(outdate);
   },
   MESSAGES_RESTORE(d: { ids: Id[]; channel_id: Id }) {
-    for (const id of d.ids) gone.delete(id);
+    for (const id of d.ids) if (isGone(id, d.channel_id)) gone.delete(id);
     setChanges((count) => count + 1);
     outdate(d.channel_id);
   },
   MESSAGE_CREATE(d: Message) {
     const stretch = stretches[d.channel_id];
     if (!stretch?.atEnd) skipped.set(d.channel_id, ++events);
-    if (!stretch?.atEnd || gone.has(d.id)) return;
+    if (!stretch?.atEnd || isGone(d.id, d.channel_id)) return;
     // An own message arrives twice, as event and as reply. The second adds fields and undoes no event in between.
     const was = messages[d.id];
     put([was ? { ...d, ...was } : d]);

@@ -23,7 +23,7 @@ export function isHeldBack(authorId: Id, wallMs: number): boolean {
 export function reasonOf(message: Message): "mention" | "everyone" | "message" | null {
   const channel = channels[message.channel_id];
   const author = message.author.id;
-  if (!channel || author === myId() || isBlocked(author) || message.type === CALL) return null;
+  if (!channel || author === myId() || isBlocked(author) || message.type === CALL || message.moved) return null;
   if (message.flags & MessageFlag.SILENT || mutedChannel(channel)) return null;
   const guildId = channel.guild_id;
   const level = levelOf(channel, guilds[guildId ?? ""]?.default_message_notifications ?? Level.ALL);

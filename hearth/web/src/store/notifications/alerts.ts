@@ -48,7 +48,7 @@ export function notePreferences(next: Preferences): void {
 }
 
 /** Return whether a message is plain, a reply or a command's response, as opposed to a system message. */
-export const isUserMessage = (message: Message): boolean => [0, 19, 20, 23].includes(message.type);
+export const isUserMessage = (message: Message): boolean => [0, 19, 20, 23].includes(message.type) && !message.moved;
 
 /** Return whether a user or bot wrote one of the person's keywords. */
 export function hasOwnKeyword(message: Message): boolean {

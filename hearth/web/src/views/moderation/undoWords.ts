@@ -58,6 +58,8 @@ export function sentenceOf(effect: Effect, guildId: Id): string {
     case "banned":
     case "unbanned":
       return words[effect.kind]({ people });
+    case "messages_moved":
+      return words.messagesMoved({ count, channel });
     case "messages":
       if (!user_id) return words.messages({ count, channel });
       return name === undefined ? words.messagesBy({ count, people }) : words.messagesByIn({ count, people, channel });

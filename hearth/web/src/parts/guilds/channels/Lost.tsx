@@ -11,6 +11,8 @@ import { KeptText } from "../../messages/KeptText.tsx";
 import styles from "./Lost.module.css";
 import type { Seen } from "./lostChannel.ts";
 import { guildPath } from "../Rail.tsx";
+import { place } from "../../../store/shell/place.ts";
+import { followMove } from "../../messages/moves/follow.ts";
 
 export function Lost(props: { channelId: string; guildId: string | null; seen: Seen | null }): JSX.Element {
   const guild = () => guilds[props.guildId ?? ""];
@@ -29,6 +31,8 @@ export function Lost(props: { channelId: string; guildId: string | null; seen: S
   let title!: HTMLHeadingElement;
   // A key that is still being typed does nothing here.
   onMount(() => title.focus());
+  // A link's message may have left before its channel did. A post has the ID of its first message.
+  onMount(() => void (props.seen || followMove(guild()?.id, props.channelId, place().message ?? props.channelId)));
   return (
     <section class={styles.lost} data-lost={props.channelId}>
       <Flame size={56} />

@@ -21,7 +21,9 @@ export function isAvailable(command: BuiltinCommand, channel: Channel): boolean 
 
 export function lastEditable(messages: Message[]): Message | undefined {
   return messages
-    .filter((message) => message.author.id === myId() && WRITTEN_TYPES.includes(message.type) && isEditable(message))
+    .filter(
+      (message) => message.author.id === myId() && WRITTEN_TYPES.includes(message.type) && !message.moved && isEditable(message),
+    )
     .sort((a, b) => compare(a.id, b.id))
     .at(-1);
 }

@@ -26,7 +26,7 @@ export function previewSource(message: Message): string {
 /** Return a message's text in Markdown, the sentence of a system message, or words for what it has instead. */
 export function summaryOf(message: Message): string {
   const channel = channels[message.channel_id];
-  const sentence = message.type ? systemSentence(message, authorName(channel?.guild_id, message.author), channel) : undefined;
+  const sentence = message.type || message.moved ? systemSentence(message, authorName(channel?.guild_id, message.author), channel) : undefined;
   // Names and topics aren't Markdown.
   return sentence?.replace(/[\\*_~`|[]/g, "\\$&") ?? brief(message);
 }

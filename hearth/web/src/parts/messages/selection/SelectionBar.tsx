@@ -1,9 +1,10 @@
-// Takes the composer's place while messages are selected, and deletes or forwards them.
-import { createMemo, type JSX, onCleanup, onMount } from "solid-js";
+// Takes the composer's place while messages are selected, and deletes, moves or forwards them.
+import { createMemo, type JSX, onCleanup, onMount, Show } from "solid-js";
 import type { Id, Message } from "../../../core/api/types.ts";
 import { pressed } from "../../../core/shell/keys.ts";
 import { messages as messageWords } from "../../../i18n/messages.ts";
 import { selection as words } from "../../../i18n/selection.ts";
+import { channels, may } from "../../../store/guilds/channels.ts";
 import { messages } from "../../../store/messages/messages.ts";
 import { endSelection, isSelected, selectedMessages, setAnchor, setSelection } from "../../../store/messages/selection.ts";
 import { backCloses } from "../../../ui/back.ts";
@@ -37,6 +38,7 @@ export default function SelectionBar(props: { channelId: Id }): JSX.Element {
   const selected = createMemo(selectedMessages);
   const deletable = createMemo(() => selected().filter((message) => allows("remove", message)));
   const forwardable = createMemo(() => selected().filter((message) => allows("forward", message)));
+  const movable = createMemo(() => selected().filter((message) => allows("move", message)));
 
   function end(): void {
     endSelection(channelId);
@@ -48,6 +50,13 @@ export default function SelectionBar(props: { channelId: Id }): JSX.Element {
     if (!forwardable().length) return;
     if (forwardable().length < selected().length) say(words.notForwarded);
     openDialog({ kind: "forward", messages: forwardable(), onDone: end });
+  }
+
+  function move(): void {
+    const source = channels[channelId];
+    if (!source || !movable().length) return;
+    if (movable().length < selected().length) say(words.notMoved);
+    openDialog({ kind: "move", source, messages: movable(), onDone: end });
   }
 
   function remove({ shiftKey }: { shiftKey: boolean }): void {
@@ -92,6 +101,11 @@ export default function SelectionBar(props: { channelId: Id }): JSX.Element {
       <Button icon="forward" disabled={!forwardable().length} onClick={forward}>
         {messageWords.forward}
       </Button>
+      <Show when={channels[channelId]?.guild_id && may(channels[channelId], "MANAGE_MESSAGES")}>
+        <Button icon="move" disabled={!movable().length} onClick={move}>
+          {messageWords.move}
+        </Button>
+      </Show>
       <Button icon="trash" kind="bad" disabled={!deletable().length} onClick={remove}>
         {messageWords.delete}
       </Button>

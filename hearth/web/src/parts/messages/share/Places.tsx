@@ -12,12 +12,27 @@ import styles from "./Share.module.css";
 
 const text = app.share;
 
-/** With `files`, only channels that take files are listed. With `chosen`, each channel is a switch. */
-export function Places(props: { files: boolean; chosen?: Id[]; onChoose: (channel: Channel) => void }): JSX.Element {
+interface Props {
+  /** Lists only channels that take files. */
+  files?: boolean;
+  /** Decides what is listed, in place of the right to write. */
+  takes?: (channel: Channel) => boolean;
+  label?: string;
+  /** Makes each channel a switch. */
+  chosen?: Id[];
+  onChoose: (channel: Channel) => void;
+  onQuery?: (query: string) => void;
+}
+
+export function Places(props: Props): JSX.Element {
   const [query, setQuery] = createSignal("");
   const takes = (one: Channel) => isWritten(one) && hasMessageAccess(one) && may(one, "SEND_MESSAGES") && (!props.files || may(one, "ATTACH_FILES"));
-  const destinations = createMemo(() => listPlaces().filter(({ channel }) => channel && takes(channel)));
+  const destinations = createMemo(() => listPlaces().filter(({ channel }) => channel && (props.takes ?? takes)(channel)));
   const found = createMemo(on([destinations, query], ([all, typed]) => rankDestinations(all, typed, undefined).flatMap(({ channel }) => channel ?? [])));
+  const search = (typed: string) => {
+    setQuery(typed);
+    props.onQuery?.(typed);
+  };
   const first = (event: KeyboardEvent) => {
     if (event.key !== "Enter") return;
     event.preventDefault();
@@ -25,7 +40,7 @@ export function Places(props: { files: boolean; chosen?: Id[]; onChoose: (channe
   };
   return (
     <>
-      <TextField type="search" label={text.find} autocomplete="off" value={query()} onInput={(event) => setQuery(event.currentTarget.value)} onKeyDown={first} />
+      <TextField type="search" label={props.label ?? text.find} autocomplete="off" value={query()} onInput={(event) => search(event.currentTarget.value)} onKeyDown={first} />
       <ul class={styles.places} aria-label={text.places} data-several={props.chosen && ""}>
         <For each={found()} fallback={<li class="soft">{text.nothing}</li>}>
           {(one, index) => (

@@ -25,6 +25,7 @@ import { isReturning, rememberSpot, spotIn, takeReturn } from "./spots.ts";
 import { unreadNews } from "./unread.ts";
 import { timelines } from "./controls.ts";
 import { isCatchingUp } from "../../../store/notifications/catchUp.ts";
+import { followMove } from "../moves/follow.ts";
 
 /** Rows that one frame makes at each end, before another frame shows them. */
 const MADE = 5;
@@ -253,7 +254,10 @@ export function createVisit(opened: Channel, { list, setList, made, shown, first
     }
     await followed();
     if (hasEnded) return;
-    if (!anchor.hold(messageId)) return say(texts.timeline.gone, true);
+    if (!anchor.hold(messageId)) {
+      if (!(await followMove(opened.guild_id, id, messageId))) say(texts.timeline.gone, true);
+      return;
+    }
     stickAtEnd();
     setMarked(messageId);
     setTimeout(() => setMarked((was) => (was === messageId ? null : was)), 2500);
