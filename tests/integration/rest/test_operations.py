@@ -201,6 +201,7 @@ INTERNAL = {
     "save_last_seen",
     "summarize_missed",
     "sync_copy",
+    "purge_page",
     "wake_email_queue",
     "withdraw_author",
     "advance_event",

@@ -277,11 +277,12 @@ async def a_message(app: RoleMatrixEnv) -> dict[str, Any]:
 
 
 async def a_page(app: RoleMatrixEnv) -> dict[str, Any]:
-    at = await a_message(app)
-    path = f"/channels/{at['channel_id']}/messages/{at['message_id']}"
+    channel = await app.channel()
+    message = await app.do("POST", f"/channels/{channel}/messages", content="x")
+    path = f"/channels/{channel}/messages/{message['id']}"
     version_id = (await app.do("PUT", f"{path}/page", role_ids=[]))["page"]["version_id"]
     await app.do("PATCH", path, content="edited", page_version_id=version_id)
-    return at | {"version_id": version_id}
+    return {"channel_id": channel, "message_id": message["id"], "version_id": version_id}
 
 
 async def a_thread(app: RoleMatrixEnv) -> dict[str, Any]:
@@ -934,7 +935,7 @@ REST: dict[str, Row] = {
     "get_moved_message": Row(in_guild(200, 200), prepare=a_message),
     "put_page": Row(in_channel(200) | {"bot": 20001}, P.MANAGE_MESSAGES, {"role_ids": []}, a_page),
     "delete_page": Row(in_channel(50005, 50005) | {"owner": 200, "bot": 20001}, prepare=a_page),
-    "list_page_versions": Row(in_channel(200) | {"bot": 20001}, READ, prepare=a_page),
+    "list_page_versions": Row(in_channel(200), READ, prepare=a_page),
     "delete_page_version": Row(in_channel(204) | {"bot": 20001}, P.MANAGE_MESSAGES, prepare=a_page),
     "list_pages": Row(in_guild(200, 200) | {"bot": 20001}),
     "bulk_delete_messages": Row(in_channel(204), P.MANAGE_MESSAGES, prepare=many_messages),

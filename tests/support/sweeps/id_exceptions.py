@@ -6,6 +6,7 @@ A key is a regular expression for the first words of "OPERATION FIELD SOURCE KIN
 
 NOT_SWEPT = {
     r"\w+ query.(before|after|min_id|max_id)": "A cursor is only compared.",
+    r"update_message body.page_version_id": "It is only compared with the page's own version.",
     r"ack_my_notices body.last_id": "It is only compared with the caller's own notices.",
     r"create_(message|thread) \S+(last_read_id|written_after_id)": "A position is only compared.",
     r"\w+ \S+(custom_id|(components?|accessory|files|guild_folders).id)": "The client picks it.",

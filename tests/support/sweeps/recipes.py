@@ -366,7 +366,7 @@ RECIPES |= {
     "forum_upload": lambda tenant: upload(tenant, "{forum}"),
     "reaction": after("emoji", "add_my_message_reaction", emoji_name="xx:{emoji}"),
     "role_menu": after("message", "put_role_menu", ROLE_MENU),
-    "page": after("member_message", "put_page", by="member", message_id="{member_message}"),
+    "page": after("message", "put_page"),
     "page_version": result(
         "put_page", {"role_ids": ["{guild}"]}, "page.version_id", message_id="{page}"
     ),

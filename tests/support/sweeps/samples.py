@@ -29,7 +29,6 @@ from tests.support.sweeps.recipes import (
     NEW_PASSKEY,
     OF_BOT,
     OPTION_TYPES,
-    PAGE_EDIT,
     POLL,
     PROOF,
     ROLE_MENU,
@@ -128,7 +127,6 @@ TAGS = {"applied_tags": ["{tag}"]}
 add("create_message", {}, MENTIONS, UPLOAD, EMOJI_POLL, {"message_reference": REPLY})
 add("create_message", {"content": "", "message_reference": FORWARD})
 add("update_message", {}, MENTIONS, UPLOAD, {"attachments": [{"id": "{attachment}"}]})
-add("update_message", PAGE_EDIT, message_id="{page}")
 add("list_page_versions", message_id="{edited_page}")
 add("delete_page_version", message_id="{edited_page}", version_id="{page_version}")
 add("list_pages", given="page")

@@ -29,7 +29,7 @@ export const pages = texts("pages", {
     restored: "The version is restored.",
     remove: "Delete version",
     removeTitle: "Delete this version?",
-    removeText: "It's erased from the history for good. Other versions that contain the same words keep them.",
+    removeText: "It's permanently deleted from the history. Other versions that contain the same words keep them.",
   },
   conflict: {
     title: "{name} changed this page while you were editing",

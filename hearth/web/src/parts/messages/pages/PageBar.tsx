@@ -29,16 +29,18 @@ export default function PageBar(props: { message: Message; channel: Channel }): 
         {text.label}
       </b>
       <span>{text.editedBy({ name: nameIn(guildId, editorId()) })}</span>
-      <button type="button" onClick={() => openDialog({ kind: "pageHistory", message: props.message })}>
-        {text.history}
-      </button>
-      <Show when={actionsOf(props.message, props.channel).edit}>
-        {(edit) => (
-          <button type="button" onClick={() => edit()()}>
-            {text.edit}
-          </button>
-        )}
-      </Show>
+      <span class={styles.links}>
+        <button type="button" onClick={() => openDialog({ kind: "pageHistory", message: props.message })}>
+          {text.history}
+        </button>
+        <Show when={actionsOf(props.message, props.channel).edit}>
+          {(edit) => (
+            <button type="button" onClick={() => edit()()}>
+              {text.edit}
+            </button>
+          )}
+        </Show>
+      </span>
     </div>
   );
 }
