@@ -13,7 +13,7 @@ import { navigation } from "../../i18n/navigation.ts";
 import { channels } from "../../store/guilds/channels.ts";
 import { authorName } from "../../store/guilds/guilds.ts";
 import { panel, setPanel } from "../../store/shell/place.ts";
-import { isMessageGated, sourceGate } from "../../store/moderation/ageGate.ts";
+import { isCopy, isMessageGated, sourceGate } from "../../store/moderation/ageGate.ts";
 import { today } from "../../store/time/clock.ts";
 import { isBlocked } from "../../store/users/relationships.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
@@ -152,7 +152,7 @@ export function MessageCard(
       </p>
       <Show when={!isGated() && !isHidden()} fallback={placeholder()}>
         <Show when={textOf(shown()) || !(shown().attachments.length || shown().embeds.length || shown().sticker_items?.length)}>
-          <Markdown text={summaryOf(own.message)} guildId={guildId()} marker={own.marker} />
+          <Markdown text={summaryOf(own.message)} guildId={guildId()} marker={own.marker} linksIssues={!isCopy(own.message)} />
         </Show>
         <Stickers list={shown().sticker_items} size={96} />
         <MessageContext.Provider value={() => own.message}>

@@ -22,7 +22,7 @@ import { followThread } from "./navigation.ts";
 import { isLocked, parentOf, pathOf } from "./rights.ts";
 import styles from "./threads.module.css";
 import { previewSource } from "../messages/markup/plainText.ts";
-import { isMessageGated } from "../../store/moderation/ageGate.ts";
+import { isCopy, isMessageGated } from "../../store/moderation/ageGate.ts";
 
 interface Props {
   message: Message;
@@ -73,7 +73,7 @@ function Starter(props: Props): JSX.Element {
           </p>
           <Show when={!isBlocked(first().author.id)} fallback={<p class="soft small">{words.blocked}</p>}>
             <Show when={first().content || !first().attachments.length}>
-              <Markdown text={previewSource(first())} guildId={guildId()} />
+              <Markdown text={previewSource(first())} guildId={guildId()} linksIssues={!isCopy(first())} />
             </Show>
             <MessageContext.Provider value={first}>
               <Attachments list={isMessageGated(first()) ? [] : first().attachments} />

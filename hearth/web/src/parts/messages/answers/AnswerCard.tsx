@@ -9,6 +9,7 @@ import { channelName, channels } from "../../../store/guilds/channels.ts";
 import { authorName } from "../../../store/guilds/guilds.ts";
 import { messages } from "../../../store/messages/messages.ts";
 import { isBlocked } from "../../../store/users/relationships.ts";
+import { isCopy } from "../../../store/moderation/ageGate.ts";
 import { Icon } from "../../../ui/Icon.tsx";
 import { followThread } from "../../threads/navigation.ts";
 import { pathOf } from "../../threads/rights.ts";
@@ -90,7 +91,7 @@ function Excerpt(props: { message: Message; guildId?: string }): JSX.Element {
         <AppMark message={props.message} />
       </p>
       <div class={styles.excerpt}>
-        <Markdown text={previewSource(props.message)} guildId={props.guildId} />
+        <Markdown text={previewSource(props.message)} guildId={props.guildId} linksIssues={!isCopy(props.message)} />
       </div>
     </Show>
   );

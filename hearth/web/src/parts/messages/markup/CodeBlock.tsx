@@ -10,8 +10,8 @@ import styles from "./CodeBlock.module.css";
 /** The stylesheet has their height. */
 const FOLDED_LINES = 15;
 
-/** `children` replaces the text, for example to mark what a search found. */
-export function CodeBlock(props: { language: string; text: string; children?: JSX.Element }): JSX.Element {
+/** `children` replaces the text, for example to mark what a search found. A `whole` block never folds. */
+export function CodeBlock(props: { language: string; text: string; whole?: boolean; children?: JSX.Element }): JSX.Element {
   // Each text has its own signal, so that a late result cannot replace an edited text.
   const tokens = createMemo(() => {
     const { language, text } = props;
@@ -26,7 +26,7 @@ export function CodeBlock(props: { language: string; text: string; children?: JS
   const lines = createMemo(() => props.text.split("\n").length);
   // A fold could hide what a search found.
   const [isOpen, setOpen] = createSignal(Boolean(props.children));
-  const isLong = () => lines() > FOLDED_LINES;
+  const isLong = () => !props.whole && lines() > FOLDED_LINES;
   const toggle = (button: Element) => {
     if (!setOpen(!isOpen())) button.scrollIntoView({ block: "nearest" });
   };

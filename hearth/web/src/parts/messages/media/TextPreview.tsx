@@ -50,7 +50,7 @@ export function TextPreview(props: { file: Attachment; language: string }): JSX.
           tabindex={expanded() ? 0 : undefined}
           data-partial={!isWhole() || undefined}
         >
-          <CodeBlock language={props.language} text={expanded() ? text() : excerpt(text())} />
+          <CodeBlock language={props.language} text={expanded() ? text() : excerpt(text())} whole />
         </div>
       </Show>
       <div class={styles.tools}>
