@@ -33,6 +33,7 @@ DELETIONS = {
         "store/backups/repository.py:_delete"
     ],
     "`Runtime.append` refuses it while the data is unconfirmed": [
+        "actions/messages/moves/transfer.py:_build_entries",
         "actions/messages/delete.py:delete_messages",
         "actions/messages/delete.py:remove_message",
         "actions/messages/lost.py:delete_if_lost",

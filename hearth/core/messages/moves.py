@@ -32,7 +32,7 @@ MAX_MOVED_MARKS = 2000
 _MAX_IMPORTED_CHANNELS = 20
 
 MoveWarning = Literal["readers", "age_restriction", "archive", "retention"]
-"""What the destination adds: readers, minors, the web, or an earlier deletion."""
+"""The destination has more readers, no age restriction, a public archive or a shorter retention."""
 
 MoveObstacle = Literal[
     "system_message",
@@ -95,7 +95,7 @@ class MoveObject(Struct, gc=False, kw_only=True):
 
 
 class MovedMessageObject(Struct, kw_only=True):
-    """Where a message went. Both fields are null if it hasn't moved, or the caller can't follow."""
+    """A message's new place. It is null if it hasn't moved, or the caller can't follow."""
 
     channel_id: str | None = None
     message: MessageObject | None = None
