@@ -5,7 +5,7 @@ The decoder would hold the GIL while it fills the memory of a whole string.
 
 from collections import deque
 from collections.abc import Sequence
-from typing import Any, cast
+from typing import Any
 
 import msgspec
 
@@ -51,8 +51,8 @@ def _put_back(root: list[Any], texts: dict[str, str]) -> None:
     containers = deque[Any]([root])
     while containers and texts:
         container = containers.popleft()
-        keys = [*container] if type(container) is dict else range(len(container))
-        for key in cast("Sequence[Any]", keys):
+        is_object = hasattr(container, "keys")
+        for key in [*container] if is_object else range(len(container)):
             value = container[key]
             if type(value) is str and value in texts:
                 container[key] = texts.pop(value)
