@@ -17,7 +17,12 @@ class MoveQueries(BaseQueries):
 
     async def get_message_locations(self, ids: Collection[int]) -> dict[int, MessageLocation]:
         """Return the stored locations of these messages, by ID."""
-        return {row.id: row for row in await self._select_in(MESSAGE_LOCATIONS, "id", ids)}
+
+        def read(connection: SqlConnection) -> list[MessageLocation]:
+            inside, values = connection.in_condition("id", ids)
+            return MESSAGE_LOCATIONS.many(connection, f"WHERE {inside}", [values])
+
+        return {row.id: row for row in await self._database.read(read)} if ids else {}
 
     async def move_saved_messages(self, ids: Collection[int], channel_id: int) -> None:
         """Point all users' bookmarks and reminders of these messages at a channel."""
