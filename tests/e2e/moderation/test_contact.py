@@ -14,7 +14,8 @@ async def test_a_request_reaches_a_new_moderator(server, browser, clients):
     role_id, home = role.body["id"], f"/channels/{guild}/{channel}"
 
     async def give_role(name):
-        user_id = (await clients(name).get("/users/@me")).body["id"]
+        (member,) = (await api.get(f"/guilds/{guild}/members/search?query={name}")).body
+        user_id = member["user"]["id"]
         await api.put(f"/guilds/{guild}/members/{user_id}/roles/{role_id}")
 
     await give_role("ann")

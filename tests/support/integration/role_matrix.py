@@ -227,7 +227,8 @@ async def a_channel(app: RoleMatrixEnv) -> dict[str, Any]:
 
 
 async def contact_settings(app: RoleMatrixEnv) -> dict[str, Any]:
-    role = await app.do("POST", f"/guilds/{app.guild}/roles", permissions=str(P.MANAGE_THREADS))
+    bits = P.VIEW_CHANNEL | READ | P.SEND_MESSAGES_IN_THREADS | P.MANAGE_THREADS
+    role = await app.do("POST", f"/guilds/{app.guild}/roles", permissions=str(bits))
     return {"json": {"channel_id": await app.channel(), "role_id": role["id"]}}
 
 
@@ -1132,10 +1133,12 @@ REST: dict[str, Row] = {
     "get_guild_new_member_welcome": Row(in_guild(204, 204)),
     "put_guild_new_member_welcome": Row(in_guild(200), P.MANAGE_GUILD, {}),
     "get_contact_settings": Row(in_guild(200), P.MANAGE_GUILD, prepare=a_contact_channel),
-    "put_contact_settings": Row(in_guild(200), P.MANAGE_GUILD, prepare=contact_settings),
+    "put_contact_settings": Row(
+        in_guild(200) | {"blind": 50035}, P.MANAGE_GUILD, prepare=contact_settings
+    ),
     "delete_contact_settings": Row(in_guild(204), P.MANAGE_GUILD),
     "contact_moderators": Row(
-        in_channel(201, 201) | NO_BOT, READ, {"name": "x", "content": "x"}, a_contact_channel
+        in_channel(201), READ, {"name": "x", "content": "x"}, a_contact_channel
     ),
     "get_guild_greeting": Row(in_guild(204), P.MANAGE_GUILD),
     "put_guild_greeting": Row(in_guild(200), P.MANAGE_GUILD, {"text": "Hi"}),

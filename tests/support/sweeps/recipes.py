@@ -382,7 +382,7 @@ RECIPES |= {
         user_id="{member}",
         role_id="{thread_role}",
     ),
-    "thread_role": result("create_guild_role", {"permissions": str(1 << 34)}, by="owner"),
+    "thread_role": result("create_guild_role", {"permissions": str(P.MANAGE_THREADS)}, by="owner"),
     "contact_channel": after(
         "channel", "put_contact_settings", {"channel_id": "{channel}", "role_id": "{contact_role}"}
     ),

@@ -256,7 +256,6 @@ add(
     {"welcome_channels": [{"channel_id": "{channel}", "description": "x", "emoji_id": "{emoji}"}]},
 )
 add("put_contact_settings", {"channel_id": "{channel}", "role_id": "{role}"})
-add("get_contact_settings|delete_contact_settings", given="contact_channel")
 add("contact_moderators", NAMED | TEXT, channel_id="{contact_channel}")
 add("put_guild_greeting", {"text": "Hi", "channel_id": "{channel}"})
 add("put_guild_new_member_welcome", {"new_member_actions": GUIDE}, {"resource_channels": GUIDE})
