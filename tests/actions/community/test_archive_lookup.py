@@ -143,7 +143,7 @@ async def test_search_finds_titles_first_and_each_post_once(site):
 
 
 async def test_hidden_text_changes_no_result(app, site, monkeypatch):
-    monkeypatch.setattr(search, "RESULTS_PER_PAGE", 2)
+    monkeypatch.setattr(search, "MAX_POSTS", 2)
     monkeypatch.setattr(search, "BATCH_SIZE", 2)
     older, newer = await write_post(site, "A", "kiln"), await write_post(site, "B", "kiln")
     renamed = await site.post()

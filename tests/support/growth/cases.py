@@ -227,6 +227,8 @@ use("list_archive_channels", **OF_ARCHIVE, **IN_GUILD)
 use("list_archive_posts", before=str(MAX_ID), **OF_ARCHIVE, **IN_FORUM)
 use("get_archive_post", post_id="{public_post}", after="0", **OF_ARCHIVE, **IN_FORUM)
 use("get_archive_preview", post_id="{public_post}", **OF_ARCHIVE, **IN_FORUM)
-use("search_archive", {"text": "hello"}, **OF_ARCHIVE, **IN_FORUM)
+use(
+    "search_archive", {"text": "hello"}, **OF_ARCHIVE | {"given": "public_post indexed"}, **IN_FORUM
+)
 use("list_archive_sitemaps", **OF_ARCHIVE, **IN_FORUM)
 use("get_archive_sitemap", before=str(MAX_ID), **OF_ARCHIVE, **IN_FORUM)

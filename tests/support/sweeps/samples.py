@@ -256,7 +256,7 @@ add(
     {"welcome_channels": [{"channel_id": "{channel}", "description": "x", "emoji_id": "{emoji}"}]},
 )
 add("put_contact_settings", {"channel_id": "{channel}", "role_id": "{role}"})
-add("contact_moderators", NAMED | TEXT, channel_id="{contact_channel}")
+add("contact_moderators", NAMED | TEXT, given="contact_channel")
 add("put_guild_greeting", {"text": "Hi", "channel_id": "{channel}"})
 add("put_guild_new_member_welcome", {"new_member_actions": GUIDE}, {"resource_channels": GUIDE})
 add(

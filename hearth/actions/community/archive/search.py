@@ -24,7 +24,7 @@ from hearth.core.messages.search.titles import TitleCriteria
 from hearth.core.operations import operation
 from hearth.util.fair_queue import on_behalf_of
 
-RESULTS_PER_PAGE = 20
+MAX_POSTS = 20
 
 BATCH_SIZE = 100
 """Candidates that are checked between two pauses."""
@@ -34,7 +34,7 @@ _VISITORS = "archive search"
 
 
 class ArchiveSearch(Struct):
-    """What a visitor has typed."""
+    """A visitor's query."""
 
     text: str
 
@@ -52,7 +52,7 @@ async def search_archive(scope: ArchiveScope, body: ArchiveSearch) -> ArchiveRes
     with on_behalf_of(_VISITORS):
         found = await _find_posts(scope, body.text)
     scope.authorize()  # The channel may have become private during the pauses.
-    matches = found[:RESULTS_PER_PAGE]
+    matches = found[:MAX_POSTS]
     messages = {item.id: item for match in matches for item in (match.first, match.message)}
     rendered = {item.id: item for item in await render_messages(scope, [*messages.values()])}
     firsts = [rendered[match.first.id] for match in matches]
@@ -93,7 +93,7 @@ async def _find_posts(scope: ArchiveScope, text: str) -> list[_Match]:
             pending = [key for key in batch if key[0] not in matches]
             for match in await _check_candidates(scope, pending, query, by_title=by_title):
                 matches.setdefault(match.first.id, match)
-            if len(matches) > RESULTS_PER_PAGE:
+            if len(matches) > MAX_POSTS:
                 return [*matches.values()]
             await throttle_since(started_at)
     return [*matches.values()]

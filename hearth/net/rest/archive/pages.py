@@ -57,7 +57,7 @@ class _Budget:
 
 
 class _Place(NamedTuple):
-    """What the app opens for a reader who logs in or joins."""
+    """The place in the app for a reader who logs in or joins."""
 
     channel: ArchiveChannel
     post: ArchivePost | None = None
