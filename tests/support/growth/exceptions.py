@@ -22,7 +22,9 @@ LINEAR = {
         ban_user_from_guild with deletion, dry_run_auto_moderation_rule, get_bridge
     """,
     "It counts rows for an operator.": "find_guilds, list_guilds, show_guild, show_stats",
-    "It looks for a role's members.": "delete_guild_role, guild_role_member_counts, job digests",
+    "It looks for a role's members.": """
+        delete_guild_role, guild_role_member_counts, job digests, contact_moderators
+    """,
     "It checks each member for a moderator.": """
         dry_run_permissions, find_guild_members, list_prunable_members, preview_prune_guild,
         prune_guild, update_member_verification, get_raid_protection, update_raid_protection,
