@@ -18,7 +18,7 @@ from hearth.actions.messages.copy_sync import run_copy_sync
 from hearth.actions.messages.expressions.availability import apply_expression_limits
 from hearth.actions.messages.files.direct_uploads import collect_direct_uploads
 from hearth.actions.messages.files.garbage_collection import collect_blobs, collect_files
-from hearth.actions.messages.indexing import lifecycle
+from hearth.actions.messages.indexing import file_text, lifecycle
 from hearth.actions.messages.polls.votes import end_due_polls
 from hearth.actions.messages.settings_cleanup import delete_orphaned_settings
 from hearth.actions.moderation.notices import delete_expired_notices
@@ -128,6 +128,10 @@ LOG_JOBS = (
         wakeup=lambda runtime: runtime.voice.voice_room_saved),
     Job("feeds", _PARTITIONS, feeds.check_due_feeds, feeds.POLL_INTERVAL_S,
         wakeup=lambda runtime: runtime.feeds.wakeup),
+    Job("search-files", _PARTITIONS, file_text.index_new_files, HOUR_S,
+        wakeup=lambda runtime: runtime.search.files_wakeup),
+    Job("search-retries", _PARTITIONS, file_text.retry_failed_files, file_text.RETRY_INTERVAL_S,
+        delay_s=STARTUP_DELAY_S),
     Job("expiry", _PARTITIONS, expiry.maintain_actions, expiry.EXPIRY_INTERVAL_S),
     Job("retention-clocks", _PARTITIONS, retention.advance_clocks, retention.CLOCK_INTERVAL_S,
         wakeup=lambda runtime: runtime.messages.retention_edited),

@@ -45,6 +45,7 @@ RAW_USERS = {
 MESSAGE_ID_TIME = re.compile(r"created(_ms|Ms)\((\w+\.)*message\.id\)")
 
 ID_AGE_USERS = {
+    "actions/messages/indexing/file_text.py",
     "core/messages/models.py",
     "web/src/core/api/snowflake.ts",
     "net/cluster/bus/digests/writer.py",

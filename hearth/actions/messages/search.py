@@ -173,7 +173,9 @@ async def _search(
 
 def is_index_behind(runtime: Runtime) -> bool:
     """Return whether results may be incomplete, because the index lags or is being renewed."""
-    return runtime.search.reindexing or runtime.search.lag_s(runtime.clock.now()) > MAX_INDEX_LAG_S
+    state, now = runtime.search, runtime.clock.now()
+    files_lag_s = 0.0 if state.files_behind_since is None else now - state.files_behind_since
+    return state.reindexing or max(state.lag_s(now), files_lag_s) > MAX_INDEX_LAG_S
 
 
 async def render_hits(

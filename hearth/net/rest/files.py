@@ -221,7 +221,10 @@ class FileRoutes:
         )
         if content_type == "text/plain":
             content_type, inline = "text/plain; charset=utf-8", True
-        inline = inline and query.get("download") != "true"
+        # A browser's PDF viewer runs apart from the origin, and `SECURITY_HEADERS` keep a false PDF
+        # from becoming a page. A bucket can't send them, so it serves only the downloads.
+        opens_pdf = content_type == "application/pdf" and query.get("inline") == "true"
+        inline = (inline or opens_pdf) and query.get("download") != "true"
         disposition = "inline" if inline else "attachment"
         headers = {
             "Content-Type": content_type,
@@ -231,7 +234,8 @@ class FileRoutes:
         requested = _requested_variant(query)
         # Pages read the preview of a text file, which a bucket without a CORS rule would reject.
         is_preview = query.get("quality") == "preview"
-        if requested is None and request.method == "GET" and not is_preview and not is_public:
+        may_redirect = request.method == "GET" and not (is_preview or is_public or opens_pdf)
+        if requested is None and may_redirect:
             redirect = await self._redirect_to_bucket(file, content_type, inline=inline)
             if redirect is not None:
                 return redirect

@@ -32,6 +32,8 @@ class Shard(Struct):
     opening: asyncio.Task[None] | None = None
     unused_since: float | None = None
     snapshot: ShardSnapshot | None = None
+    has_unread_files: bool = False
+    """Whether any document may still lack the words of its text files."""
 
     @property
     def cursor(self) -> int:
@@ -70,6 +72,9 @@ class SearchState:
         self.ready = self.is_lazy
         self.reindexing = False
         self.behind_since: float | None = None
+        self.files_wakeup = asyncio.Event()
+        self.files_behind_since: float | None = None
+        """When the reading of the current backlog of text files began."""
 
     def shard(self, journal: int) -> Shard:
         """Return the state of a journal's shard, which may not be open."""

@@ -105,6 +105,12 @@ SELECT json_group_array(json_array(channel_id, id)) FROM hits
 """  # noqa: S608
 """Each step continues below the last hit and skips its author, so all steps make one pass."""
 
+_TAGGED_SQL = """
+SELECT channel_id, found.rowid FROM found CROSS JOIN documents ON documents.id = found.rowid
+WHERE found MATCH ? AND found.rowid > ? AND found.rowid < ?
+ORDER BY found.rowid DESC LIMIT ?
+"""
+
 _CHECK_POSTINGS_SQL = "INSERT INTO found (found, rank) VALUES ('integrity-check', 1)"
 """Compares the postings with the documents. To SQLite's own check, they are opaque blobs."""
 
@@ -328,6 +334,13 @@ class FtsIndex:
     ) -> list[tuple[int, int]]:
         (match,) = await self._match_each(query, [["twebhook"]])
         return await self._find_newest(_NEWEST_BY_AUTHORS_SQL, query, match, limit)
+
+    async def find_tagged(
+        self, tags: Sequence[str], *, above: int = -1, below: int, limit: int
+    ) -> list[tuple[int, int]]:
+        match = " AND ".join(f'tags : "{tag}"' for tag in tags)
+        rows = await self._read(lambda c: c.all(_TAGGED_SQL, (match, above, below, limit)))
+        return [(row[0], row[1]) for row in rows]
 
     async def _match_each(
         self, query: SearchCriteria, groups: Sequence[Sequence[str]]

@@ -13,7 +13,7 @@ from msgspec import Struct
 from hearth.core.messages.search.index import IndexedAggregate, IndexProgress, SearchDocument
 from hearth.store.sql.database import SqlConnection
 
-INDEX_FORMAT = 4
+INDEX_FORMAT = 5
 """Increment this when tokenization or tags change.
 
 The next start reindexes all messages. Until that finishes, searches use the old tokens.

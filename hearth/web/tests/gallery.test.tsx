@@ -67,6 +67,8 @@ beforeEach(() => {
 
 afterEach(async () => {
   setViewing(null);
+  // The panel remembers its tab.
+  screen.queryByRole("radio", { name: "Images", hidden: true })?.click();
   cleanup();
   await vi.dynamicImportSettled();
 });
@@ -148,6 +150,7 @@ test("events overtake a slow page", async () => {
   server.mockReturnValueOnce(promise);
   show();
   receive("MESSAGE_DELETE_BULK", { ids: [M2], channel_id: TEXT });
+  receive("MESSAGE_DELETE", { id: M1, channel_id: "77" }); // It was moved here.
   receive("MESSAGE_CREATE", post(M3, "c.png"));
   resolve(page([post(M2, "b.png"), post(M1, "a.png")]));
   await expectTiles("c.png", "a.png");
@@ -223,4 +226,42 @@ test("the timeline's viewer moves across the loaded messages, past blocked users
   expect(viewed()).toBe("a.png");
   receive("CHANNEL_DELETE", channel(TEXT));
   expect(screen.queryByRole("dialog")).toBeNull();
+});
+
+const pdf = (name: string) => file(name, { content_type: "application/pdf", width: undefined, height: undefined });
+const choose = (name: string) => fireEvent.click(screen.getByRole("radio", { name }));
+
+function showTab(name: string, found: Message[], scope = "This channel"): void {
+  show();
+  choose("Files");
+  choose(scope);
+  choose("Images");
+  respond(page(found));
+  choose(name);
+}
+
+test.each<[string, string, object]>([
+  ["the history is denied", "CHANNEL_UPDATE", channel("77", NO_HISTORY)],
+  ["the channel is age-restricted", "CHANNEL_UPDATE", channel("77", { nsfw: true })],
+  ["the channel is lost", "CHANNEL_DELETE", channel("77")],
+  ["the author is blocked", "RELATIONSHIP_ADD", { id: bob.id, type: 2, user: bob }],
+  ["the message is deleted", "MESSAGE_DELETE", { id: M1, channel_id: "77" }],
+])("a community's files let go when %s", async (_, name, payload) => {
+  receive("CHANNEL_CREATE", channel("77"));
+  showTab("Files", [message(M1, { channel_id: "77", attachments: [file("a.png"), pdf("rules.pdf")] })], "This community");
+  await screen.findByText("rules.pdf", {}, SLOW);
+  expect(server.mock.lastCall?.[0]).toContain(`/guilds/${GUILD}/messages/search?has=document`);
+  expect(screen.getAllByRole("listitem")).toHaveLength(1);
+  receive(name, payload);
+  expect(document.body.innerHTML).not.toContain("rules.pdf");
+});
+
+test("links keep their spoilers, show their real target, and ask if they had a label", async () => {
+  showTab("Links", [message(M1, { content: "||https://end.example|| [bank](https://other.example/a) `https://code.example`" })]);
+  const link = await screen.findByRole("link", { name: /^other.example\/a/ }, SLOW);
+  expect(document.body.innerHTML).not.toMatch(/end\.example|bank|code\.example/);
+  click("Show spoiler");
+  screen.getByRole("link", { name: /^end.example/ });
+  fireEvent.click(link);
+  await screen.findByRole("dialog", {}, SLOW);
 });

@@ -44,6 +44,12 @@ def album(filler: Filler) -> list[File]:
     return [_take_photo(filler, 3_000_000) for _ in range(filler.scale(10))]
 
 
+def logs(filler: Filler) -> list[File]:
+    """Return up to ten text files of 100 kB, whose words are all different."""
+    texts = (filler.rng.randbytes(45_000).hex(" ", 4) for _ in range(filler.scale(10)))
+    return [File("server.log", text.encode()) for text in texts]
+
+
 def archive(filler: Filler) -> list[File]:
     """Return a file of up to 50 MB that is no image."""
     return [File("data.bin", filler.rng.randbytes(filler.scale(50_000_000)))]

@@ -114,6 +114,9 @@ add("thread_search by text", query={"text": Text(5)}, channel_id="{forum}")
 add("thread_search of similar posts", query={"similar_to": Text(100)}, channel_id="{forum}")
 add("guild_search in many posts", query={"channel_id": [Many(400, "archived_threads")]})
 add("guild_search|global_search for a common word", query={"content": "{word}"}, by="busy")
+add("guild_search for files", query={"has": ["document"]})
+add("guild_search for links", query={"has": ["link"]})
+add("guild_search for a forum's files", query={"has": ["document"], "channel_id": ["{forum}"]})
 add("look_up_search_users for a common word", query={"query": "{word}"}, by="busy")
 for _name in ("look_up_search_users", "search_guild_members", "search_my_guilds_members"):
     add(f"{_name} for one letter", query={"query": "e"}, by="busy")
@@ -212,6 +215,7 @@ WITH_FILES = Request("create_message", TEXT, file="files[{}]")
 FILE_INPUTS = {
     "create_message with a photo": (WITH_FILES, files.photo),
     "create_message with many photos": (WITH_FILES, files.album),
+    "create_message with many text files": (WITH_FILES, files.logs),
     "create_message with a big file": (WITH_FILES, files.archive),
 }
 """Requests, and the functions that create their files."""

@@ -52,6 +52,7 @@ OTHER_JOBS = {
         "unread", "search", "crossposts", "notifications", "alerts", "expiry-alerts", "scrub",
         "token-uses", "digests", "report-alert", "expression-limits", "search-shards", "sso-checks",
         "stamps", "message-protection", "passkey-alert", "feeds", "clock-deadlines",
+        "search-files", "search-retries",
     ],
 }
 # fmt: on

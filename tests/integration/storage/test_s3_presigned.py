@@ -184,6 +184,10 @@ async def test_downloads_come_from_the_bucket_with_a_safe_type(guild_env: Presig
         assert await headers(name) == ("application/octet-stream", "attachment")
     assert await headers("a.txt") == ("text/plain; charset=utf-8", "inline")
     assert await headers("a.txt", "&download=true") == ("text/plain; charset=utf-8", "attachment")
+    pdf = await sent(guild_env.me, guild_env.channel, b"%PDF-1.4", "a.pdf")
+    async with guild_env.http.get(pdf["url"] + "&inline=true", allow_redirects=False) as got:
+        assert (got.status, got.content_type) == (200, "application/pdf")
+        assert got.headers["Content-Security-Policy"].endswith("sandbox")
 
     photo = await sent(guild_env.me, guild_env.channel, photograph(), "p.jpg")
     async with guild_env.http.get(photo["proxy_url"], allow_redirects=False) as got:

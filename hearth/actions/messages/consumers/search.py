@@ -55,6 +55,8 @@ async def run(runtime: Runtime) -> None:
     async def index() -> None:
         nonlocal pruned_at
         await catch_up(runtime, may_defer=True)
+        if any(shard.has_unread_files for shard in state.shards.values()):
+            state.files_wakeup.set()
         if runtime.clock.now() - pruned_at >= PRUNE_INTERVAL_S:
             await prune_deleted_channels(runtime)
             pruned_at = runtime.clock.now()
@@ -88,7 +90,7 @@ async def step(runtime: Runtime) -> int:
 async def _step(runtime: Runtime, *, may_defer: bool) -> tuple[int, bool]:
     """Advance each shard that has work. Return how much was done, and whether there is more."""
     state, total, has_more, failure = runtime.search, 0, False, None
-    shards, started_at = _open_shards(runtime), runtime.clock.now()
+    shards, started_at = steps.open_shards(runtime), runtime.clock.now()
     interval_s = len(shards) // SHARDS_PER_S if may_defer else 0
     for shard in shards:
         if state.is_lazy and not shard.unfinished and not state.index_of(shard.journal).is_damaged:
@@ -113,10 +115,6 @@ async def _step(runtime: Runtime, *, may_defer: bool) -> tuple[int, bool]:
     ):
         state.behind_since = started_at
     return total, has_more
-
-
-def _open_shards(runtime: Runtime) -> list[Shard]:
-    return [shard for shard in runtime.search.shards.values() if steps.is_open(runtime, shard)]
 
 
 def _rows_behind(runtime: Runtime, shard: Shard) -> int:
@@ -178,4 +176,4 @@ async def _open(runtime: Runtime, shard: Shard) -> None:
 
 async def prune_deleted_channels(runtime: Runtime) -> int:
     """Remove the messages of deleted channels from the open shards, and return the count."""
-    return sum([await steps.prune(runtime, shard) for shard in _open_shards(runtime)])
+    return sum([await steps.prune(runtime, shard) for shard in steps.open_shards(runtime)])

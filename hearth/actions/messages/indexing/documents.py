@@ -50,8 +50,8 @@ async def collect_changes(runtime: Runtime, changes: IndexChanges, rows: list[Jo
     may_be_pinned = {id for _, id in touched.keys() - unpinned}
     documents: dict[int, SearchDocument] = {}
     async for messages in iter_messages(runtime, touched, low_priority=runtime.search.ready):
-        pins = await _pinned_ids(runtime, {m.channel_id for m in messages if m.id in may_be_pinned})
-        documents |= {item.id: item for item in await _build_documents(runtime, messages, pins)}
+        pins = await pinned_ids(runtime, {m.channel_id for m in messages if m.id in may_be_pinned})
+        documents |= {item.id: item for item in await build_documents(runtime, messages, pins)}
     for id in {id for _, id in touched} - documents.keys():
         changes.deleted_ids.add(id)
         changes.documents.pop(id, None)
@@ -59,7 +59,7 @@ async def collect_changes(runtime: Runtime, changes: IndexChanges, rows: list[Jo
     changes.cursor, changes.rows = rows[-1].n, changes.rows + len(rows)
 
 
-async def _build_documents(
+async def build_documents(
     runtime: Runtime, messages: Sequence[Message], pins: Container[int]
 ) -> list[SearchDocument]:
     """Return the documents of these messages. System messages have none."""
@@ -93,7 +93,8 @@ async def _build_documents(
     return documents
 
 
-async def _pinned_ids(runtime: Runtime, channel_ids: Iterable[int]) -> set[int]:
+async def pinned_ids(runtime: Runtime, channel_ids: Iterable[int]) -> set[int]:
+    """Return the pinned messages of some channels."""
     return {id for channel_id in channel_ids for _, id in await runtime.log.pins(channel_id)}
 
 
@@ -115,8 +116,8 @@ async def scan_channels(
         after = progress.message_id if channel_id == progress.channel_id else 0
         records = await runtime.log.page(channel_id, limit, after=after)
         messages = decode_messages(records)
-        pins = await _pinned_ids(runtime, [channel_id] if messages else [])
-        documents += await _build_documents(runtime, messages, pins)
+        pins = await pinned_ids(runtime, [channel_id] if messages else [])
+        documents += await build_documents(runtime, messages, pins)
         if len(records) < limit:
             progress = replace(progress, channel_id=channel_id + 1, message_id=0)
         else:

@@ -42,6 +42,11 @@ def is_open(runtime: Runtime, shard: Shard) -> bool:
     return is_current or not runtime.search.is_lazy
 
 
+def open_shards(runtime: Runtime) -> list[Shard]:
+    """Return the shards that this process follows."""
+    return [shard for shard in runtime.search.shards.values() if is_open(runtime, shard)]
+
+
 async def advance(runtime: Runtime, shard: Shard, searched_id: int = 0) -> tuple[int, bool]:
     """Follow the journal, and build or evict a page. Return the work done, and if there is more.
 
@@ -86,6 +91,7 @@ async def load(runtime: Runtime, shard: Shard) -> IndexProgress:
         entries = await index.aggregates() if runtime.search.is_lazy else ()
         shard.progress = progress = await index.progress()
         shard.aggregates, shard.unfinished, shard.ready_row, shard.size = {}, {}, last_row, None
+        shard.has_unread_files = True
         for entry in entries:
             shard.remember(entry)
     is_unused = not shard.aggregates and progress == IndexProgress(progress.cursor)
@@ -124,6 +130,8 @@ async def store(
     shard.progress = progress
     if documents or changes.deleted_ids:
         shard.size = None
+    if any(document.has_unread_files for document in documents):
+        shard.has_unread_files = True
     for entry in aggregates:
         shard.remember(entry)
 

@@ -1,5 +1,6 @@
 """Turns the bytes of a web page into text, as a browser does."""
 
+import codecs
 import zlib
 
 MAX_PAGE_BYTES = 2 << 20
@@ -12,6 +13,19 @@ def decode_page(data: bytes, content_type: str) -> str:
 
     _, text = html_to_unicode(content_type, decompress(data))
     return text
+
+
+def choose_charset(data: bytes, legacy: str | None = None) -> str:
+    """Return UTF-8 in spite of stray bytes, or else the declared `legacy` charset, or a guess."""
+    from w3lib.encoding import html_to_unicode  # imported on first use
+
+    text = codecs.getincrementaldecoder("utf-8")("replace").decode(data)
+    error_count = text.count("\ufffd") - data.count("\ufffd".encode())
+    valid_count = len(text) - len(text.encode("ascii", "ignore")) - error_count
+    # Another encoding hardly ever looks like UTF-8 by chance.
+    if valid_count and (not error_count or (error_count <= valid_count and not legacy)):
+        return "utf-8"
+    return legacy or html_to_unicode(None, data.replace(b"<", b" "))[0]
 
 
 def decompress(data: bytes) -> bytes:

@@ -17,6 +17,7 @@ from msgspec.structs import replace
 from hearth.core.errors import INDEX_NOT_READY, ApiError
 from hearth.core.ids import MAX_ID
 from hearth.core.messages.files.attachments import Attachment
+from hearth.core.messages.files.text_files import is_text_file
 from hearth.core.messages.models import Message
 from hearth.core.messages.search.models import ChannelSearchQuery, SearchHits, SearchQuery
 from hearth.core.text.addresses import readable_url
@@ -43,6 +44,9 @@ MAX_PHRASES = 32
 MIN_PREFIX_LENGTH = 3
 """Minimum length for the last word of a query to match as a prefix."""
 
+TEXT_FILES_TAG, UNREAD_FILES_TAG, FAILED_FILES_TAG = "utext", "unew", "ufailed"
+"""A message has text files. Its document lacks their words yet, or since a read has failed."""
+
 _LINK = re.compile(rf"https?://([^{URL_ENDS}/?#>\"')\]]+)", re.IGNORECASE)
 _HIDDEN_ID = re.compile(r"[@!&#:]([0-9]{1,20})>")
 _QUERY = re.compile(r'"([^"]*)"|([^\s"]+)')
@@ -67,6 +71,11 @@ class SearchDocument(Struct, frozen=True, gc=False, array_like=True):
     channel_id: int
     tags: str
     words: str
+
+    @property
+    def has_unread_files(self) -> bool:
+        """Whether `with_file_words` is still to come."""
+        return self.tags.endswith(UNREAD_FILES_TAG)
 
 
 class SearchCriteria(Struct, frozen=True, kw_only=True):
@@ -199,6 +208,12 @@ class SearchIndex(Protocol):
         """Return the newest result of each of the `limit` webhooks that posted last."""
         ...
 
+    async def find_tagged(
+        self, tags: Sequence[str], *, above: int = -1, below: int, limit: int
+    ) -> list[tuple[int, int]]:
+        """Return the newest messages of any channel that have all of these tags."""
+        ...
+
     async def count(self) -> int:
         """Return the number of documents."""
         ...
@@ -244,10 +259,25 @@ def build_document(
         unique_tags["p"] = None
     if replied_to is not None:
         unique_tags[f"r{replied_to}"] = None
+    if list_text_files(message):
+        unique_tags |= {TEXT_FILES_TAG: None, UNREAD_FILES_TAG: None}
     text = f" {PHRASE_BREAK} ".join(
         [" ".join(_index_words(source)) for source in _list_sources(message)]
     )
     return SearchDocument(message.id, message.channel_id, " ".join(unique_tags), text)
+
+
+def list_text_files(message: Message) -> list[Attachment]:
+    """Return the files whose beginning is searched."""
+    return [*filter(is_text_file, visible_files(message))] if message.attachments else []
+
+
+def with_file_words(document: SearchDocument, words: str, *, is_complete: bool) -> SearchDocument:
+    """Return a document that `has_unread_files` with the words of those that could be read."""
+    tags = document.tags.removesuffix(f" {UNREAD_FILES_TAG}")
+    if not is_complete:
+        tags += f" {FAILED_FILES_TAG}"
+    return replace(document, tags=tags, words=f"{document.words} {PHRASE_BREAK} {words}")
 
 
 def _list_sources(message: Message) -> list[str]:
@@ -364,6 +394,10 @@ def _file_tags(file: Attachment) -> Iterator[str]:
     kind = (file.content_type or "").partition("/")[0]
     if kind in _FILE_KINDS:
         yield f"h{_FILE_KINDS[kind]}"
+    # TypeScript shares its extension with a video format.
+    is_video = kind == "video" and not is_text_file(file)
+    if not (is_video or (kind == "image" and file.width) or file.waveform):
+        yield "hdocument"
 
 
 def _hashed_tag(kind: str, text: str) -> str:

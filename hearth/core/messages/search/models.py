@@ -19,6 +19,7 @@ AuthorType = Literal["user", "bot", "webhook", "-user", "-bot", "-webhook"]
 Has = Literal[
     "link", "embed", "file", "image", "video", "sound", "sticker", "poll", "snapshot",
     "-link", "-embed", "-file", "-image", "-video", "-sound", "-sticker", "-poll", "-snapshot",
+    "document", "-document",
 ]  # fmt: skip
 EmbedType = Literal["image", "video", "gif", "sound", "article"]
 
@@ -31,7 +32,8 @@ class SearchQuery(Form, kw_only=True):
     """Search parameters. A message must match every field, and one value in each list.
 
     `slop` is ignored. On Discord it limits the distance between words; here they can appear
-    anywhere in the message.
+    anywhere in the message. `has=document` is an extension: a file other than an image, a video or
+    a voice message.
     """
 
     content: Annotated[str, Meta(max_length=1024)] | None = None
@@ -45,7 +47,7 @@ class SearchQuery(Form, kw_only=True):
     replied_to_message_id: Ids | None = None
     min_id: Snowflake | None = None
     max_id: Snowflake | None = None
-    has: Annotated[list[Has], Meta(max_length=18)] | None = None
+    has: Annotated[list[Has], Meta(max_length=20)] | None = None
     link_hostname: Texts | None = None
     embed_provider: Texts | None = None
     embed_type: Annotated[list[EmbedType], Meta(max_length=5)] | None = None

@@ -1,10 +1,9 @@
 """Reads a feed's characters and dates, which sites often declare wrongly or not at all."""
 
-import codecs
 import re
 from email.utils import mktime_tz, parsedate_tz
 
-from hearth.core.messages.previews.decoding import decode_page, decompress
+from hearth.core.messages.previews.decoding import choose_charset, decode_page, decompress
 from hearth.core.serialization import parse_timestamp
 
 _DECLARED_CHARSET = re.compile(rb"""\s*<\?xml[^>]*\sencoding\s*=\s*["']([\w.:-]+)""")
@@ -40,23 +39,7 @@ def decode_feed(data: bytes, content_type: str) -> str:
     # Web servers add their default charset to any file, so the document's own word comes first.
     labels = declared, http_content_type_encoding(content_type)
     legacy = next((label for label in labels if label and not label.startswith("utf")), None)
-
-    text = codecs.getincrementaldecoder("utf-8")("replace").decode(data)
-    error_count = text.count("\ufffd") - data.count("\ufffd".encode())
-    valid_count = len(text) - len(text.encode("ascii", "ignore")) - error_count
-    # Another encoding hardly ever looks like UTF-8 by chance.
-    if valid_count and (not error_count or (error_count <= valid_count and not legacy)):
-        charset = "utf-8"
-    else:
-        charset = legacy or _guess_charset(data)
-    return decode_page(data, f"text/xml; charset={charset}")
-
-
-def _guess_charset(data: bytes) -> str:
-    from w3lib.encoding import html_to_unicode  # imported on first use
-
-    charset, _ = html_to_unicode(None, data.replace(b"<", b" "))
-    return charset
+    return decode_page(data, f"text/xml; charset={choose_charset(data, legacy)}")
 
 
 def parse_date(text: str) -> int | None:

@@ -71,6 +71,8 @@ SCREENS: dict[str, tuple[Step, ...]] = {
     "popup profile": (*MEMBER_MENU, click("Profile")),
     "panel pins": (CHANNEL, click("Pinned messages")),
     "panel media": (CHANNEL, click("Media")),
+    "panel media files": (CHANNEL, click("Media"), click("Files"), click("This community")),
+    "panel media links": (CHANNEL, click("Media"), click("Links"), click("This community")),
     "panel threads": (CHANNEL, click("Threads")),
     "panel search": (*SEARCH_BOX, write("hello"), click("Search messages")),
     "panel inbox": command("Mentions"),

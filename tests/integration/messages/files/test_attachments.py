@@ -80,6 +80,24 @@ async def test_no_file_runs_as_a_web_page(
         assert got.headers["Cross-Origin-Resource-Policy"] == "cross-origin"
 
 
+async def test_only_a_pdf_opens_on_request_and_stays_sandboxed(
+    guild_env: GuildEnv, http: aiohttp.ClientSession
+) -> None:
+    script = b"<script>alert(1)</script>"
+    pdf, page = await sent(guild_env, n0=("a.pdf", script), n1=("a.html", script))
+    for file, query, disposition in (
+        (pdf, "&inline=true", "inline"),
+        (pdf, "", "attachment"),
+        (pdf, "&inline=true&download=true", "attachment"),
+        (page, "&inline=true", "attachment"),
+    ):
+        async with http.get(file["url"] + query) as got:
+            assert got.content_type == file["content_type"]
+            assert got.headers["Content-Disposition"].startswith(f"{disposition}; ")
+            assert got.headers["X-Content-Type-Options"] == "nosniff"
+            assert got.headers["Content-Security-Policy"] == "default-src 'none'; sandbox"
+
+
 async def test_images_have_size_and_preview_but_no_metadata(
     guild_env: GuildEnv, http: aiohttp.ClientSession
 ) -> None:

@@ -1,5 +1,6 @@
 // Links that lead to a place in Hearth, in Hearth's own form and in Discord's, and the links of a message.
 import { type Node, parse } from "./markup/markdown.ts";
+import type { LinkNode } from "./markup/linkSafety.ts";
 import type { Id } from "../api/types.ts";
 
 export interface LinkedPlace {
@@ -72,9 +73,18 @@ export function spoilerLinks(text: string): string[] {
   return links(parse(text)).flatMap(({ url, hidden }) => (hidden ? [url] : []));
 }
 
-function links(nodes: Node[], hidden = false): { url: string; hidden: boolean }[] {
+interface FoundLink {
+  url: string;
+  /** It stands in a spoiler. */
+  hidden: boolean;
+  node: LinkNode;
+}
+
+export const linksIn = (text: string): FoundLink[] => links(parse(text));
+
+function links(nodes: Node[], hidden = false): FoundLink[] {
   return nodes.flatMap((node) => {
-    if (node.type === "link") return [{ url: node.url, hidden }];
+    if (node.type === "link") return [{ url: node.url, hidden, node }];
     // Anybody can write this line with any host, and a card would vouch for that host.
     if (node.type === "subtext" && !hidden && leadsToDiscord(node.children)) return [];
     if (node.type === "list") return node.items.flatMap((item) => links(item, hidden));

@@ -19,6 +19,7 @@ import { isBlocked } from "../../store/users/relationships.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
 import { Icon, type IconName } from "../../ui/Icon.tsx";
 import { Attachments } from "../messages/media/Attachments.tsx";
+import { MarkerContext } from "../messages/media/marking.ts";
 import { Embeds } from "../messages/embeds/Embeds.tsx";
 import { AppMark, AuthorFace } from "../users/Face.tsx";
 import { type Marker, Markdown } from "../messages/markup/Markdown.tsx";
@@ -156,7 +157,9 @@ export function MessageCard(
         </Show>
         <Stickers list={shown().sticker_items} size={96} />
         <MessageContext.Provider value={() => own.message}>
-          <Attachments list={shown().flags & MessageFlag.COMPONENTS_V2 ? [] : shown().attachments} channelId={own.message.channel_id} />
+          <MarkerContext.Provider value={() => own.marker}>
+            <Attachments list={shown().flags & MessageFlag.COMPONENTS_V2 ? [] : shown().attachments} channelId={own.message.channel_id} />
+          </MarkerContext.Provider>
           <Embeds list={shown().embeds} guildId={guildId()} text={shown().content} />
         </MessageContext.Provider>
       </Show>

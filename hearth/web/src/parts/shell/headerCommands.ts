@@ -81,7 +81,7 @@ export function headerCommands(channel: Channel | undefined): HeaderCommand[] {
   if (hasThreads(channel)) commands.push(panelCommand(Rank.COMMON, "thread", threadLinks.list, "threads"));
   add(Rank.RARE, "bell", shell.notifications, () => openDialog({ kind: "notify", guildId, channelId }));
   if (!isForum(channel)) commands.push(panelCommand(Rank.COMMON, "pin", text.pins, "pins"));
-  if (!isForum(channel)) commands.push(panelCommand(Rank.RARE, "picture", gallery.title, "media"));
+  commands.push(panelCommand(Rank.RARE, "picture", gallery.title, "media"));
   commands.push(...inbox);
   if (isPrivate(channel)) add(Rank.RARE, "userAdd", people.group.add, () => openDialog({ kind: "people", channelId }));
   if (type === ChannelType.GROUP_DM) add(Rank.COMMON, "gear", text.group, () => openDialog({ kind: "group", channelId }));

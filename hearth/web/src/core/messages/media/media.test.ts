@@ -1,10 +1,11 @@
 // Tests of preview sizes, mosaics, crop geometry and text decoding.
 import { expect, test } from "vitest";
+import { marker } from "../search.ts";
 import { initialCrop, MAX_ZOOM, pan, zoom, zoomOf } from "./crop.ts";
 import { sniffImage } from "./formats.ts";
 import { MAX_SIZE, rowLength, tileSize } from "./layout.ts";
 import { previewUrl } from "./preview.ts";
-import { decodeText, legacyEncodingOf, textLanguage } from "./text.ts";
+import { decodeText, legacyEncodingOf, matchingLines, textLanguage } from "./text.ts";
 
 const url = "/media/attachments/1/2/a.jpg?ex=1";
 const photo = { url, width: 4032, height: 3024, size: 4e6, content_type: "image/jpeg" };
@@ -96,4 +97,10 @@ test("code pages are marked as a guess, and binary data has no preview", () => {
   expect(read("\x7fELF\x02\x01\x01\0\0\0\0")).toBeNull();
   const names = ["Bot.PY", "server.log.1", "Dockerfile", "a.pdf"];
   expect(names.map((name) => textLanguage(name))).toEqual(["py", "", "dockerfile", undefined]);
+});
+
+test("a result shows the lines with most of the words, starting near the first", () => {
+  const log = ["kiln on", "idle", "kiln hot", `${"x".repeat(200)} kiln cracked`].join("\n");
+  expect(matchingLines(log, marker("kiln crack"), 2)).toBe(`kiln on\n…${"x".repeat(15)} kiln cracked`);
+  expect(matchingLines(log, marker("glaze"), 2)).toBe("");
 });

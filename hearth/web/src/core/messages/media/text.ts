@@ -64,3 +64,23 @@ export function decodeText(bytes: Uint8Array, truncated: boolean, legacyEncoding
   if (count(controls) > 1 + text.length / 20) return null;
   return { text: text.replace(controls, "").trimEnd(), isLegacy };
 }
+
+/** A matching line keeps this much before its first hit, and in all. */
+const LEAD_CHARS = 16;
+const LINE_CHARS = 120;
+
+/** Return the lines with a search's words, in their order. Those with the most different words win. */
+export function matchingLines(text: string, marker: (line: string) => [piece: string, hit: boolean][], limit: number): string {
+  const matches = text.split("\n").flatMap((line, index) => {
+    const pieces = marker(line);
+    const hits = new Set(pieces.flatMap(([piece, hit]) => (hit ? [piece.toLowerCase()] : [])));
+    if (!hits.size) return [];
+    const [first, isHit] = pieces[0] ?? [""];
+    const start = isHit ? 0 : Math.max(0, first.length - LEAD_CHARS);
+    const end = start + LINE_CHARS;
+    const part = `${start ? "…" : ""}${line.slice(start, end).trim()}${end < line.length ? "…" : ""}`;
+    return [{ index, part, score: hits.size }];
+  });
+  const best = matches.toSorted((a, b) => b.score - a.score).slice(0, limit);
+  return best.toSorted((a, b) => a.index - b.index).map(({ part }) => part).join("\n");
+}

@@ -1,17 +1,18 @@
-// A conversation's messages with media: loaded page by page, and kept current by events.
+// The messages with media, files or links: loaded page by page, and kept current by events.
 import { batch, createSignal, onCleanup } from "solid-js";
-import { findMedia, type MediaPage } from "../../../actions/messages/media/gallery.ts";
+import { findMedia, type MediaPage, type MediaPlace } from "../../../actions/messages/media/gallery.ts";
 import { compare } from "../../../core/api/snowflake.ts";
 import type { Id, Message } from "../../../core/api/types.ts";
+import { channels } from "../../../store/guilds/channels.ts";
 import { listen } from "../../../store/index.ts";
 import { createLoadReporter, showInline } from "../../../ui/loading/failures.ts";
-import { filesOf } from "../media/pictures.ts";
 import { isEphemeral } from "../messageMenu.ts";
 
 const RETRY_S = 5;
 
 type Phase = "loading" | "indexing" | "more" | "all" | "failed";
 type Change = (list: Message[]) => Message[];
+type ItemsOf = (message: Message) => unknown[];
 type Payload = Message & { ids?: Id[] };
 
 export interface MediaList {
@@ -24,19 +25,27 @@ export interface MediaList {
   reload: () => void;
 }
 
+function covers(place: MediaPlace, channelId: Id): boolean {
+  if ("channelId" in place) return place.channelId === channelId;
+  const channel = channels[channelId];
+  return place.forumId ? channel?.parent_id === place.forumId : channel?.guild_id === place.guildId;
+}
+
 /** `cursor` is the ID below which nothing is loaded yet. */
-function changeFor(name: string, d: Payload, cursor: Id | undefined): Change | undefined {
-  const without = (ids: Id[]) => (list: Message[]) => list.filter(({ id }) => !ids.includes(id));
-  if (name === "MESSAGE_DELETE" || name === "MESSAGE_DELETE_BULK") return without(d.ids ?? [d.id]);
+function changeFor(name: string, d: Payload, cursor: Id | undefined, itemsOf: ItemsOf): Change | undefined {
+  // A moved message keeps its ID, and is deleted only in its old channel.
+  const isDeleted = ({ id, channel_id }: Message) => channel_id === d.channel_id && (d.ids ?? [d.id]).includes(id);
+  if (name === "MESSAGE_DELETE" || name === "MESSAGE_DELETE_BULK") return (list) => list.filter((message) => !isDeleted(message));
   // A bot often adds its image by an edit.
   const isWhole = name === "MESSAGE_CREATE" || (name === "MESSAGE_UPDATE" && "author" in d && "attachments" in d);
-  const isListed = isWhole && !isEphemeral(d) && filesOf(d).length > 0 && compare(d.id, cursor ?? "0") >= 0;
-  if (isListed) return (list) => [{ ...d }, ...without([d.id])(list)];
+  const isListed = isWhole && !isEphemeral(d) && itemsOf(d).length > 0 && compare(d.id, cursor ?? "0") >= 0;
+  if (isListed) return (list) => [{ ...d }, ...list.filter(({ id }) => id !== d.id)];
   if (name === "MESSAGE_UPDATE") return (list) => list.map((message) => (message.id === d.id ? { ...message, ...d } : message));
   return undefined;
 }
 
-export function createMediaList(channelId: Id): MediaList {
+/** `has` selects the messages on the server, and `itemsOf` those of events. */
+export function createMediaList(source: MediaPlace, has: string[], itemsOf: ItemsOf): MediaList {
   const [messages, setMessages] = createSignal<Message[]>([]);
   const [phase, setPhase] = createSignal<Phase>("loading");
   const [error, setError] = createSignal<unknown>();
@@ -79,7 +88,7 @@ export function createMediaList(channelId: Id): MediaList {
     const own = changes;
     if (phase() !== "indexing") setPhase("loading");
     try {
-      const reply = await findMedia(channelId, cursor);
+      const reply = await findMedia(source, has, cursor);
       if (own !== changes) return;
       report();
       if ("messages" in reply && (reply.messages.length || !reply.hasMore)) return place(reply);
@@ -109,9 +118,10 @@ export function createMediaList(channelId: Id): MediaList {
     const d = data as Payload | undefined;
     // A new session has missed events.
     if (name === "READY") return reload();
-    if (d?.channel_id !== channelId) return;
+    // A deletion can overtake the page that brings its thread.
+    if (!d?.channel_id || !(name.startsWith("MESSAGE_DELETE") || covers(source, d.channel_id))) return;
     if (name === "MESSAGES_RESTORE") return reload();
-    const change = changeFor(name, d, cursor);
+    const change = changeFor(name, d, cursor, itemsOf);
     if (!change) return;
     if (phase() === "loading" || phase() === "indexing") changes.push(change);
     apply(change);

@@ -98,7 +98,7 @@ function each(nodes: Node[], how: How): JSX.Element {
 }
 
 /** Return a text with its search results highlighted. */
-function marked(text: string, marker: Marker | undefined): JSX.Element {
+export function marked(text: string, marker: Marker | undefined): JSX.Element {
   return marker ? <For each={marker(text)}>{([piece, hit]) => (hit ? <mark class={styles.hit}>{piece}</mark> : piece)}</For> : text;
 }
 

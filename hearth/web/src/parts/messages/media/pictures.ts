@@ -15,19 +15,28 @@ import { type Picture, setViewing } from "./viewer.ts";
 /** TypeScript shares its extensions with a video format that browsers do not play. */
 export const isTypeScript = (file: Attachment): boolean => /\.m?ts$/.test(file.filename);
 
-const isVideo = (file: Attachment) => Boolean(file.content_type?.startsWith("video/")) && !isTypeScript(file);
+export const isVideo = (file: Attachment): boolean => Boolean(file.content_type?.startsWith("video/")) && !isTypeScript(file);
 
 export function hidesDownloads(channelId: Id | undefined): boolean {
   const parent = channels[channels[channelId ?? ""]?.parent_id ?? ""];
   return Boolean((parent?.flags ?? 0) & ChannelFlag.HIDE_DOWNLOADS);
 }
 
-/** Return the images and videos of a message, or of the one that it forwards. */
-export function filesOf(message: Message): Attachment[] {
+/** Return the files of a message, or of the one that it forwards. */
+export function uploadsOf(message: Message): Attachment[] {
   const shown = message.message_snapshots?.[0]?.message ?? message;
   // A bot's layout has spoiler marks of its own, and may leave files out.
   if ((shown.flags ?? 0) & MessageFlag.COMPONENTS_V2) return [];
-  return shown.attachments.filter((file) => isPicture(file) || isVideo(file));
+  return shown.attachments;
+}
+
+/** Return a message's images and videos. */
+export const filesOf = (message: Message): Attachment[] => uploadsOf(message).filter((file) => isPicture(file) || isVideo(file));
+
+/** Return whether a list may show a message's files and links. `unblockedId` is a blocked user's message that the user chose to show. */
+export function isVisible(message: Message, unblockedId?: Id): boolean {
+  if (!hasMessageAccess(channels[message.channel_id]) || isMessageGated(message) || isLeaving(message.id)) return false;
+  return !isBlocked(message.author.id) || message.id === unblockedId;
 }
 
 /** Return files as the viewer takes them. Their thumbnails are those of the timeline, which the browser may have. */
@@ -48,13 +57,11 @@ export function toPictures(files: Attachment[], message?: Message): Picture[] {
   }));
 }
 
-/** Return what the user may see of some messages. `unblockedId` is a blocked user's message that they chose to show. */
+/** Return what the user may see of some messages. */
 export function picturesOf(list: Message[], unblockedId?: Id): Picture[] {
   return list.flatMap((message) => {
     const files = filesOf(message);
-    if (!files.length || !hasMessageAccess(channels[message.channel_id])) return [];
-    if (isMessageGated(message) || isLeaving(message.id)) return [];
-    return isBlocked(message.author.id) && message.id !== unblockedId ? [] : toPictures(files, message);
+    return files.length && isVisible(message, unblockedId) ? toPictures(files, message) : [];
   });
 }
 
