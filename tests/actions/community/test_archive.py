@@ -615,3 +615,21 @@ async def test_pages_end_at_a_byte_budget(app, site, monkeypatch, limit):
     assert index.values("a[@rel='next']") == [f"/archive/{site.id}?before={post}"]
     rest = await site.read("list_archive_posts", before=post)
     assert [item.id for item in rest.posts] == [older]
+
+
+async def test_a_page_shows_the_beginning_of_text_files(app, site):
+    log = b"<b>boom</b> /attachments/1/2/a.png?hm=secret\n" + b"more\n" * 1000 + b"last"
+    uploads = [
+        await uploaded_file(app, data=log),
+        await uploaded_file(app, "files[1]", b"butler", filename="SPOILER_end.txt"),
+    ]
+    post = await site.post(uploads=uploads)
+    await site.choose(CAT, "none")
+    hidden = [await uploaded_file(app, data=b"secret")]
+    await app.call("create_message", CAT, {}, channel_id=post, uploads=hidden)
+    html = await PAGES.post(await site.page(post), 0)
+    assert "&lt;b&gt;boom" in html
+    assert "secret" not in html
+    assert "more\nlast" not in html
+    assert html.count("butler") == 1
+    assert "butler" in html.partition("<details>")[2].partition("</details>")[0]

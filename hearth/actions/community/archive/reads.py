@@ -4,6 +4,7 @@ import time
 from collections.abc import Container, Sequence
 from itertools import accumulate
 
+from hearth.actions.community.archive.excerpts import add_excerpts
 from hearth.actions.community.archive.render import render_channel, render_messages, render_posts
 from hearth.actions.community.archive.scope import ArchiveScope
 from hearth.actions.messages.consumers.journal import throttle_since
@@ -91,7 +92,7 @@ async def get_archive_post(scope: ArchiveScope, post_id: int, after: int) -> Arc
     replies = [reply for reply in others if reply.id in written_ids]
     for index, reply in enumerate(replies):
         reply.hidden_before = written_ids.index(reply.id) - index
-    return ArchivePostPage(
+    rendered = ArchivePostPage(
         channel=await render_channel(scope.runtime, scope.snapshot, scope.channel),
         post=(await render_posts(scope, [first], threads))[0],
         replies=replies,
@@ -100,6 +101,8 @@ async def get_archive_post(scope: ArchiveScope, post_id: int, after: int) -> Arc
         previous_after=await _find_previous_cursor(scope, post_id, after) if threads else 0,
         answer=next((reply for reply in others if reply.id == answer_id), None),
     )
+    await add_excerpts(scope.runtime, [first, *others])
+    return rendered
 
 
 @operation()

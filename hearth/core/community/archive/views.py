@@ -67,6 +67,8 @@ class ArchiveMessage(Struct, kw_only=True):
     hidden_before: int = 0
     """How many of the page's omitted replies precede this one."""
     own_time_ms: int | None = None
+    excerpts: dict[int, str] = {}
+    """The beginning of text files by their ID, on a post's own page."""
     hue: int = 0
     """The author's color. Their ID stays off the page."""
     issue_url: str | None = None

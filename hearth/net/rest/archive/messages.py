@@ -247,6 +247,8 @@ class MessageView:
             html = tag("a", image, href=url)
         elif kind in ("audio", "video"):
             html = tag("div", tag(kind, src=url, controls="", preload="none"), html)
+        elif excerpt := self._message.excerpts.get(file.id):
+            html = tag("div", tag("pre", tag("code", excerpt), dir="ltr", tabindex="0"), html)
         if not _is_spoiler(file):
             return html
         label = self._texts.notifications.spoiler
