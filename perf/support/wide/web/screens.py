@@ -55,6 +55,7 @@ SCREENS: dict[str, tuple[Step, ...]] = {
     "page all friends": (FRIENDS, click("All")),
     "page dm": (FRIENDS, go("/channels/@me/{dm}")),
     "page forum": (CHANNEL, go("/channels/{guild}/{forum}")),
+    "page post": (CHANNEL, go("/channels/{guild}/{forum}"), press("[data-fills] li a")),
     "page thread": (CHANNEL, go("/channels/{guild}/{thread}")),
     "page voice": (CHANNEL, go("/channels/{guild}/{voice}")),
     "page discover": (FRIENDS, go("/discover")),
