@@ -116,7 +116,7 @@ function Preview(props: { message: Message; guildId?: Id; marker?: Marker }): JS
   );
 }
 
-/** Who replied last, how many replies there are, and when the last one came. */
+/** The author and time of the last reply, and the number of replies. */
 function Activity(props: { post: Channel }): JSX.Element {
   const guildId = props.post.guild_id;
   const replier = () => users[props.post.last_reply?.author_id ?? ""];
