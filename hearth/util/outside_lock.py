@@ -26,7 +26,7 @@ class Restart(BaseException):
 
 
 class Attempts:
-    """What one call remembers from one run of its handler to the next."""
+    """The state that a call keeps from one run of its handler to the next."""
 
     def __init__(self, operation: str) -> None:
         self.operation = operation

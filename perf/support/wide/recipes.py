@@ -53,7 +53,7 @@ async def long_page(tenant: Tenant) -> int:
 
 async def many_pages(tenant: Tenant) -> int:
     for _ in range(200):
-        message = await tenant.call("create_message", TEXT)
+        message = await tenant.call("create_message", MARKUP)
         await tenant.call("put_page", message_id=message["id"])
     return await tenant.id("guild")
 
