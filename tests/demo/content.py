@@ -106,10 +106,10 @@ TECHNICAL = (
     "| Tenmoku | 9 | 9.5 h | glossy | `hold|cool` |\n| 志野 | 10 | 14 h |",
     "- [x] Load the kiln\n- [ ] Fire it\n  - [ ] Watch the cones",
     "A pot shrinks by $`s = 1 - \\sqrt[3]{V_1 / V_0}`$.\n"
-    "```math\nQ = \\int_0^t \\frac{k A \\, \\Delta T}{d} \\, dt\n```",
+    "```math\nQ = \\int_0^t \\frac{k A \\, \\Delta T}{d_0 + d_1} \\, dt\n```",
     "```\n" + "kiln.controller.schedule: the temperature rose faster than planned\n" * 24 + "```",
 )
-"""A table, tasks, math and folded code."""
+"""A table, tasks, math and folded code. Benchmarks would take `{word}` for a placeholder."""
 
 FORMATTING = (
     "# Heading\n## Smaller\n-# Subtext\n**bold** *italic* __underline__ ~~gone~~ `code`",
