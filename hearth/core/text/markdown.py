@@ -16,7 +16,7 @@ from hearth.core.text.markdown_tables import Table, find_table
 TokenKind = Literal[
     "text", "code", "url", "target", "language", "bullet", "break", "spoiler", "spoiler_end",
     "user", "role", "everyone", "channel", "time", "emoji", "command", "page", "open", "close",
-    "table", "table_end", "separator", "task", "issue",
+    "table", "table_end", "separator", "task", "issue", "math",
 ]  # fmt: skip
 
 
@@ -24,7 +24,7 @@ class MarkdownToken(NamedTuple):
     """A piece of a string.
 
     A `target` is the URL behind a link's label, a `language` precedes a code block, and a `break`
-    ends a block or a table's row. A `separator` stands between two cells. Math is `code`.
+    ends a block or a table's row. A `separator` stands between two cells.
 
     `text` is an ID for mentions, seconds and style for a time, and otherwise what is written.
     """
@@ -191,9 +191,11 @@ class _Parser:
         close = source.find("```", at + 3) if source.startswith("```", at) else -1
         if close < 0 or not (code := source[at + 3 : close]).strip():
             return 0
-        language = _LANGUAGE.match(code)
-        out.append(MarkdownToken("language", language[1] if language else ""))
-        out.append(MarkdownToken("code", code[language.end() :] if language else code))
+        language = ""
+        if first_line := _LANGUAGE.match(code):
+            language, code = first_line[1], code[first_line.end() :]
+        out.append(MarkdownToken("language", language))
+        out.append(MarkdownToken("math" if language == "math" else "code", code))
         return close + 3 + source.startswith("\n", close + 3)
 
     def _read_block(self, at: int) -> int:
@@ -284,7 +286,7 @@ class _Parser:
         code = None if source.startswith("``", at + 1) else self._find_code_span(at + 1)
         if code is None or not source.startswith("$", code[1]):
             return 0
-        self._out.append(MarkdownToken("code", source[code[0]]))
+        self._out.append(MarkdownToken("math", source[code[0]]))
         return code[1] + 1
 
     def _read_link(self, at: int) -> int:

@@ -164,7 +164,7 @@ class HtmlRenderer(NamedTuple):
             case "text":
                 text = replace_shortcodes(text)
                 return Fragment(lines(text), text)
-            case "code":
+            case "code" | "math":
                 return Fragment(tag("code", text, dir="ltr"), text)
             case "issue" if self.issue_url and not self.in_link:
                 return Fragment(_link(text, self.issue_url.replace("{number}", text[1:])), text)

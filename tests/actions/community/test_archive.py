@@ -632,4 +632,4 @@ async def test_a_page_shows_the_beginning_of_text_files(app, site):
     assert "secret" not in html
     assert "more\nlast" not in html
     assert html.count("butler") == 1
-    assert "butler" in html.partition("<details>")[2].partition("</details>")[0]
+    assert "butler" in html.partition("<details data-nosnippet")[2].partition("</details>")[0]

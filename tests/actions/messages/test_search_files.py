@@ -6,15 +6,24 @@ from collections.abc import AsyncIterator
 from typing import Any
 
 import pytest
+from msgspec.structs import replace
 
 from hearth.actions.messages.consumers import search
 from hearth.actions.messages.indexing import file_text
+from hearth.actions.messages.render import decode_messages
 from hearth.actions.messages.search import clear_search_index
 from hearth.core.messages.files.blobs import BlobNotFoundError
 from hearth.core.messages.files.text_files import TEXT_EXTENSIONS
-from tests.support.actions.app import ANN, BOB, TEXT, AppHarness
+from hearth.core.messages.log import EntryKind, LogEntry
+from hearth.core.messages.record import encode_record
+from hearth.core.messages.search.index import IndexProgress
+from tests.support.actions.account_deletion import operate
+from tests.support.actions.app import ANN, BOB, GUILD, HIDDEN, TEXT, AppHarness
 from tests.support.actions.attachments import post, uploaded_file
+from tests.support.actions.erasure import remains
 from tests.support.actions.messages import result_ids
+from tests.support.actions.moves import move
+from tests.support.actions.retention import run_for, set_rule
 from tests.support.paths import ROOT
 
 
@@ -28,10 +37,10 @@ async def send(app: AppHarness, *contents: bytes, who: int = BOB, **file: Any) -
     return int(sent["id"])
 
 
-async def find(app: AppHarness, text: str) -> list[int]:
+async def find(app: AppHarness, text: str, who: int = ANN) -> list[int]:
     await result_ids(app)  # A cluster indexes a guild at its first search.
     await file_text.index_new_files(app.leader)
-    return await result_ids(app, content=text)
+    return await result_ids(app, who, content=text)
 
 
 async def test_files_are_read_as_people_save_them(app: AppHarness) -> None:
@@ -60,6 +69,57 @@ async def test_the_text_follows_its_message(app: AppHarness) -> None:
     assert await find(app, "glaze") == [id]
     await app.call("delete_message", BOB, **at)
     assert await find(app, "glaze") == []
+
+
+async def test_readers_follow_a_move_and_a_forward(app: AppHarness) -> None:
+    id = await send(app, b"kiln", who=ANN)
+    assert await find(app, "kiln", who=BOB) == [id]
+    await move(app, [id], to=HIDDEN, who=ANN)
+    assert await find(app, "kiln") == [id]
+    assert await find(app, "kiln", who=BOB) == []
+    source = {"type": 1, "channel_id": str(HIDDEN), "message_id": str(id)}
+    forward = await post(app, who=ANN, message_reference=source)
+    assert await find(app, "kiln", who=BOB) == [int(forward["id"])]
+
+
+@pytest.mark.parametrize("cause", ["deletion", "erasure", "message_days", "file_days"])
+async def test_no_word_outlives_its_file(app: AppHarness, cause: str) -> None:
+    id = await send(app, b"zqkiln0")
+    source = {"type": 1, "channel_id": str(TEXT), "message_id": str(id)}
+    await post(app, who=ANN, message_reference=source)
+    assert len(await find(app, "zqkiln0")) == 2
+    if cause == "deletion":
+        await app.call("delete_message", BOB, channel_id=TEXT, message_id=id)
+    elif cause == "erasure":
+        await operate(app, "delete_user", "bob", purge=True)
+    else:
+        await set_rule(app, TEXT, **{cause: 1})
+        await run_for(app, 2)
+    assert await remains(app) == {}
+    assert await find(app, "zqkiln0") == []
+
+
+@pytest.mark.parametrize("app", [1], indirect=True)
+async def test_an_upgrade_reads_the_files_of_old_messages(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    with monkeypatch.context() as release:
+        release.setattr("hearth.core.messages.search.index.list_text_files", lambda _: [])
+        id = await send(app, b"kiln")
+        assert await find(app, "kiln") == []
+    index = app.leader.search.index_of(0)
+    await index.put((), (), IndexProgress((await index.progress()).cursor, renewing=True))
+    assert await find(app, "kiln") == [id]
+
+
+async def test_imported_files_are_read(app: AppHarness) -> None:
+    sent_id = await send(app, b"kiln")
+    assert await find(app, "kiln") == [sent_id]
+    (sent,) = decode_messages(await app.log.fetch([(TEXT, sent_id)]))
+    imported = replace(sent, id=sent_id - 1)
+    entry = LogEntry(EntryKind.IMPORT, TEXT, imported.id, encode_record(imported))
+    await app.leader.append(await app.leader.load_aggregate(GUILD), entry)
+    assert await find(app, "kiln") == [sent_id, imported.id]
 
 
 @pytest.mark.parametrize("change", ["update_message", "delete_message"])
@@ -128,6 +188,11 @@ async def test_documents_are_the_files_that_the_grid_lacks(app: AppHarness) -> N
     kinds = {"a.pdf": "application/pdf", "a.ts": "video/mp2t", "a.tiff": "image/tiff"}
     ids = [await send(app, b"3", filename=name, content_type=kinds[name]) for name in kinds]
     assert await result_ids(app, has="document") == ids[::-1]
+
+
+async def test_a_link_in_a_cell_has_its_own_host(app: AppHarness) -> None:
+    sent = await post(app, content="|a|b|\n|-|-|\n|https://a.test|b|")
+    assert await result_ids(app, link_hostname="a.test") == [int(sent["id"])]
 
 
 def test_the_client_previews_the_files_that_are_searched() -> None:

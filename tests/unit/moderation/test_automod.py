@@ -41,6 +41,18 @@ def test_keywords_match_words_and_wildcards(
     assert [text for text in [*caught, *free] if find(text, keywords=(keyword,))] == caught
 
 
+def test_keywords_match_technical_markup_as_it_is_shown() -> None:
+    caught = [
+        "|a|b|\n|-|-|\n|c**a**t|d|",
+        "- [x] cat",
+        "$`c a{}t`$",
+        r"$`\text{my c}\!\mathrm {at}`$",
+        "```math\n{c}{a}{t}\n```",
+    ]
+    free = ["|a|b|\n|-|-|\n|c|at|", r"$`c \cdot a t`$", r"$`\text{c at}`$", "$`x`$ `c a t`"]
+    assert [text for text in caught + free if find(text, keywords=("cat",))] == caught
+
+
 @pytest.mark.parametrize(
     "text", ["саt", "САТ", "ｃａｔ", "𝐜𝐚𝐭", "c\u200ba\xadt", "c̶a̶t̶", "ᴄᴀᴛ", "🅲🅰🆃", "ⓒⓐⓣ"]
 )

@@ -43,5 +43,5 @@ def _emojis_in_code(content: str) -> set[int]:
     numbered = _CUSTOM_EMOJI.sub(
         lambda m: f"{content[m.start() : m.start(2)]}{next(indexes):0{len(m[2])}}>", content
     )
-    code = (text for kind, text in parse(numbered) if kind == "code")
+    code = (text for kind, text in parse(numbered) if kind in ("code", "math"))
     return {int(match[2]) for text in code for match in _CUSTOM_EMOJI.finditer(text)}

@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterator
 from unicodedata import category
 
-from hearth.core.text.markdown import URL_ENDS
+from hearth.core.text.markdown import URL_ENDS, parse
 
 MAX_PREVIEW_LINKS = 5
 """Maximum links per message that get a preview."""
@@ -29,6 +29,8 @@ _TOKEN = re.compile(
 
 _BARE = re.compile(rf"https?://[^{URL_ENDS}>]+")
 
+_CELL_BORDER = re.compile(r"(?<![|\\])\|(?!\|)")
+
 _TRAILING_PUNCTUATION = ".,:;!?\"'"
 """Punctuation that ends the sentence around a link, like all punctuation of other scripts."""
 
@@ -38,6 +40,8 @@ _MARKDOWN_DELIMITERS = "|*_~"
 
 def find_preview_links(content: str) -> list[str]:
     """Return the different links in a message that get a preview, in order."""
+    if "|" in content and any(token.kind == "table" for token in parse(content)):
+        content = _CELL_BORDER.sub(" ", content)
     urls: dict[str, None] = {}
     for token in _TOKEN.finditer(content):
         if token["masked"] and not token["angled"]:

@@ -47,7 +47,7 @@ MIN_PREFIX_LENGTH = 3
 TEXT_FILES_TAG, UNREAD_FILES_TAG, FAILED_FILES_TAG = "utext", "unew", "ufailed"
 """A message has text files. Its document lacks their words yet, or since a read has failed."""
 
-_LINK = re.compile(rf"https?://([^{URL_ENDS}/?#>\"')\]]+)", re.IGNORECASE)
+_LINK = re.compile(rf"https?://([^{URL_ENDS}/?#>|\"')\]]+)", re.IGNORECASE)
 _HIDDEN_ID = re.compile(r"[@!&#:]([0-9]{1,20})>")
 _QUERY = re.compile(r'"([^"]*)"|([^\s"]+)')
 _QUOTES = re.compile("[“”„«»]")
@@ -299,7 +299,7 @@ def _index_words(source: str) -> list[str]:
         return terms
     extras = tokenize(replace_shortcodes(visible))
     for kind, text in tokens:
-        if kind in ("text", "code"):  # Markup sets "pizza" apart in "**pizza**s".
+        if kind in ("text", "code", "math"):  # Markup sets "pizza" apart in "**pizza**s".
             extras += tokenize(text)
         elif kind == "target" or (kind == "url" and readable_url(text) != text):
             terms += [PHRASE_BREAK, *index_terms(readable_url(text))]
@@ -366,7 +366,7 @@ def _link_tags(text: str) -> Iterator[str]:
 
 
 def _normalize_host(name: str) -> str:
-    return readable_url(name).lower().removeprefix("www.").rstrip(".,;!*_~|")
+    return readable_url(name).lower().removeprefix("www.").rstrip(".,;!*_~")
 
 
 def _embed_tags(embed: _Embed) -> Iterator[str]:

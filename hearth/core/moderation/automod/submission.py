@@ -19,6 +19,9 @@ Only the URLs of embeds can exceed it.
 _NAME_NOISE = re.compile(r"[0-9][0-9._ -]{2,}[0-9]|[._]")
 """Counters, dates and separators. Rules against phone numbers or domains must not block photos."""
 
+_TEX_LAYOUT = re.compile(r"\\text[a-z]*+\s*+\{([^{}]*+)\}|\\[a-zA-Z]++\s*+\{|\\[,:;!]|[\s{}]")
+"""The parts of a formula that leave no gap between its letters. A text keeps its spaces."""
+
 
 class TextVariant(NamedTuple):
     """One rendering of a message part. Patterns match `text`, and keywords match `key`."""
@@ -95,6 +98,8 @@ def _views(source: str) -> Iterator[str]:
     for kind, text in tokens:
         if kind in ("target", "language"):
             yield text
+        if kind == "math":
+            yield _TEX_LAYOUT.sub(r"\1", text)
         if kind in ("target", "url") and (url := readable_url(text)) != text:
             yield url
 

@@ -254,4 +254,4 @@ class MessageView:
         label = self._texts.notifications.spoiler
         if self._in_feed:
             return tag("a", label, href=url)
-        return tag("details", tag("summary.file", label), html)
+        return tag("details", tag("summary.file", label), html, data_nosnippet="")
