@@ -68,7 +68,18 @@ test("a formula becomes MathML", () => {
   expect(parseTex(String.raw`\begin{alignedat}{1} a &= b \end{alignedat}`, true)).toBeDefined();
 });
 
+test("a formula is typeset only where it has room, and can't pose as a link's label", async () => {
+  const { container } = render(() => [
+    <Markdown form="preview" text="$`a`$" />,
+    <Markdown text="[$`b`$](https://a.test) $`c`$" />,
+  ]);
+  const typeset = () => [...container.querySelectorAll("[data-tex]")].map((each) => each.getAttribute("data-tex"));
+  await vi.waitFor(() => expect(typeset()).toContain("c"), { timeout: 10_000 });
+  expect(typeset()).toEqual(["c"]);
+});
+
 test.each([
+  String.raw`\char"61`,
   String.raw`\frac{`,
   String.raw`\def\a{xx}\a`,
   String.raw`\href{https://a.test}{x}`,
@@ -77,6 +88,7 @@ test.each([
   String.raw`\begin{alignedat}{1000} a \end{alignedat}`,
   String.raw`\begin{aligned\relax at}{1000} a \end{alignedat}`,
   "x".repeat(2001),
+  `${"\\left(".repeat(50)}x${"\\right)".repeat(50)}`,
 ])("formula %# stays code", (tex) => expect(parseTex(tex, true)).toBeUndefined());
 
 function quote(text: string, narrow?: (range: Range, root: Element) => void): string {
@@ -98,6 +110,11 @@ test("a quote mentions nobody", () => {
   const quoted = quote(`@everyone <@${bob.id}> \\<\\@${bob.id}> \`\` \`@here \`\` ||@here||`);
   expect(quoted).toContain("everyone");
   expect(JSON.stringify(parse(quoted))).not.toMatch(/"type":"(user|everyone)"/);
+});
+
+test("a quoted address mentions nobody", () => {
+  const quoted = quote("[HTTPS://a.test/\\@everyone](https://a.test/@everyone)");
+  expect(JSON.stringify(parse(quoted))).not.toContain('"type":"everyone"');
 });
 
 test("a part of an open spoiler stays a spoiler", () => {

@@ -158,12 +158,11 @@ function one(node: Node, how: How): JSX.Element {
       return node.isHeader ? <th data-align={node.alignment}>{inner(node.children)}</th> : <td data-align={node.alignment}>{inner(node.children)}</td>;
     case "issue":
       return issue(node.text, how);
-    case "math":
-      return (
-        <Formula tex={node.text} isBlock={false}>
-          {one({ type: "code", text: node.text }, how)}
-        </Formula>
-      );
+    case "math": {
+      const code = () => one({ type: "code", text: node.text }, how);
+      // A formula can be taller than a preview's line, and a label is checked as it's written.
+      return isPassive(how) ? code() : <Formula tex={node.text} isBlock={false}>{code()}</Formula>;
+    }
     case "code":
       return (
         <code class={styles.code} dir="ltr">

@@ -1,7 +1,6 @@
 // Turns the selected part of a rendered text back into Markdown. Mentions become plain names, which notify nobody.
-import { addressIn } from "../../../core/messages/links.ts";
 import { escapeMarkdown } from "../../../core/messages/markup/escape.ts";
-import { CELL_SEPARATOR, taskSign } from "../../../core/messages/markup/markdown.ts";
+import { CELL_SEPARATOR, parseInline, taskSign } from "../../../core/messages/markup/markdown.ts";
 
 const FENCE = "```";
 /** Separates blocks. Any number of them make one line break. */
@@ -10,6 +9,12 @@ const BREAK = "\0";
 const escapeLines = (text: string) => text.split("\n").map(escapeMarkdown).join("\n");
 const fenced = (language: string, code: string) => (code.trim() ? `${BREAK}${FENCE}${language}\n${code}\n${FENCE}${BREAK}` : "");
 const wrapped = (mark: string, inner: string) => (inner.trim() ? mark + inner + mark : inner);
+
+/** Return whether a text stays one link in angle brackets. Otherwise, it could contain a mention. */
+function isAddress(text: string): boolean {
+  const [first, ...rest] = parseInline(`<${text}>`);
+  return first?.type === "link" && !rest.length;
+}
 
 function selectedText(node: Node, range: Range): string {
   if (!range.intersectsNode(node)) return "";
@@ -27,7 +32,7 @@ function write(node: Node, range: Range): string {
   if (node.matches("[data-tex]")) return attribute("data-tex").includes("`") ? "" : `$\`${attribute("data-tex")}\`$`;
   if (node.matches("pre")) return fenced(attribute("data-language"), selectedText(node.querySelector("code") ?? node, range));
   if (node.matches("code") && !text().includes("`")) return wrapped("`", text());
-  if (node.matches("a") && addressIn(text())) return `<${text().trim()}>`;
+  if (node.matches("a") && isAddress(text())) return `<${text()}>`;
   if (node.matches("img")) return escapeMarkdown(attribute("alt"));
   if (node.matches("[role=checkbox]")) return taskSign({ done: attribute("aria-checked") === "true" });
   const inner = [...node.childNodes].map((child) => write(child, range)).join("");
