@@ -101,7 +101,7 @@ from hearth.core.operator.exports import GuildExport, Harvest
 from hearth.core.operator.maintenance import StatisticsSample, StoredSettings
 from hearth.core.operator.models import Alert, OperatorLogEntry
 from hearth.core.outbox import OutboxEntry, StreamPosition
-from hearth.core.threads.events import ThreadMembersUpdate
+from hearth.core.threads.events import PostSummaryUpdate, ThreadMembersUpdate, ThreadUpdate
 from hearth.core.threads.models import ThreadCount, ThreadMember
 from hearth.core.threads.snapshots import (
     THREAD_ENTITY_TYPES,
@@ -518,6 +518,12 @@ def encode_commit(commit: Commit) -> bytes:
         # An unknown type makes 0.2.0 reload their caches, and a held key would send two per
         # second. They see an empty settings update instead.
         events = [UserSettingsUpdate(signal.user, {}, signal)]
+    elif events and type(events[0]) is PostSummaryUpdate:
+        # Each reply in a forum would make all sessions of the guild identify again on 0.2.0.
+        # It sees an update of no thread instead.
+        summaries = tuple(event for event in events if type(event) is PostSummaryUpdate)
+        others = [event for event in events if type(event) is not PostSummaryUpdate]
+        events = [ThreadUpdate(0, wrapped=summaries), *others]
     parts = [(get_wire_name(type(x)), _encode(x)) for x in (*save, *delete, *events)]
     fields = commit.aggregate_id, commit.epoch, commit.version, len(save), len(delete), parts
     # Workers of 0.2.0 on the same machine expect six fields. Only clusters have the seventh.
@@ -536,6 +542,8 @@ def decode_commit(data: bytes) -> Commit:
     events = _decode_parts(parts[events_start:])
     if events and type(first := events[0]) is UserSettingsUpdate and first.wrapped is not None:
         events[0] = first.wrapped
+    elif events and type(first := events[0]) is ThreadUpdate and first.wrapped:
+        events[:1] = first.wrapped
     return Commit(
         aggregate_id,
         epoch,

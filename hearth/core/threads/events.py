@@ -62,19 +62,24 @@ class ThreadCreate(ThreadEvent):
         return rendered
 
 
-@event("THREAD_UPDATE", intent=Intent.GUILDS, to="channel")
-class ThreadUpdate(ThreadEvent):
-    """A thread's settings changed, or it was archived or unarchived. Counters send no event."""
+@event("POST_SUMMARY_UPDATE", intent=USERS_ONLY_INTENT, to="messages")
+class PostSummaryUpdate(ThreadEvent):
+    """A forum post's `last_reply`, `replied` or `solved` changed, because messages or posts did."""
 
-    unarchived: bool = False
+    ignores_focus: bool = False
+    """Whether clients also show the change while they view neither the post nor its forum."""
 
     def data(self, context: EventContext) -> Any:
         return render_thread(context, self.thread(context))
 
 
-@event("POST_SUMMARY_UPDATE", intent=USERS_ONLY_INTENT, to="channel")
-class PostSummaryUpdate(ThreadEvent):
-    """A forum post's `last_reply`, `replied` or `solved` changed, because messages or posts did."""
+@event("THREAD_UPDATE", intent=Intent.GUILDS, to="channel")
+class ThreadUpdate(ThreadEvent):
+    """A thread's settings changed, or it was archived or unarchived. Counters send no event."""
+
+    unarchived: bool = False
+    wrapped: tuple[PostSummaryUpdate, ...] = ()
+    """Set only between processes. See `encode_commit`."""
 
     def data(self, context: EventContext) -> Any:
         return render_thread(context, self.thread(context))

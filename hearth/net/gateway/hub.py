@@ -345,7 +345,7 @@ class Hub:
             return  # No member has a session in this process.
         elif isinstance(event, VoiceStateUpdate):
             self.voice.send_to_guild(event, aggregate, guild)
-        elif isinstance(event, ThreadEvent):
+        elif isinstance(event, ThreadEvent) and event.to != "messages":
             self.router.threads.route(event, aggregate, guild)
         else:
             self.router.send_to_guild(event, aggregate, guild)

@@ -2,6 +2,7 @@
 
 import pytest
 
+from hearth.actions.messages.consumers import unread
 from hearth.core.guilds.channels import Channel, ChannelType
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.roles import Role
@@ -10,7 +11,7 @@ from hearth.net.gateway import audience
 from hearth.net.gateway.focus import heads
 from hearth.net.gateway.member_lists import subscriptions
 from tests.support.harness import wait_until
-from tests.support.integration.gateway import ANN, BOB, CAT, GUILD_ID, TEXT, GatewayEnv
+from tests.support.integration.gateway import ANN, BOB, BOT, CAT, GUILD_ID, TEXT, GatewayEnv
 
 OTHER, FORUM, HELD, NOT_HELD = 1002, 1003, 1010, 1011
 FULL, MARK = ["MESSAGE_CREATE"], ["CHANNEL_HEADS_UPDATE"]
@@ -215,3 +216,37 @@ async def test_a_user_may_switch_guilds_every_second(scene):
     assert not transport.is_closing()
     cat.say(*[(1, None)] * 120)
     assert transport.is_closing()
+
+
+async def test_a_reply_s_summary_goes_to_viewers_and_a_lost_answer_to_all_readers(scene):
+    env, name = scene.env, "POST_SUMMARY_UPDATE"
+    await env.create_user(BOT, bot=True)
+    leader = env.runtimes[0]
+    member = Member(guild_id=GUILD_ID, user_id=BOT, joined_at_ms=1)
+    guild = await leader.load_aggregate(GUILD_ID)
+    async with guild.call_state.lock:
+        await leader.commit(guild, save=[member])
+    bot = await env.connect(f"token{BOT}", intents=1 | 512)
+    await env.call("update_channel", ANN, {"questions": True}, channel_id=FORUM)
+    body = {"name": "Q", "message": {"content": "How?"}}
+    post = int((await env.call("create_thread", ANN, body, channel_id=FORUM)).id)
+
+    async def is_told():
+        await unread.step(leader)
+        return name in await scene.events()
+
+    for channels, expected in (([], False), ([post], True), ([FORUM], True), ([TEXT], False)):
+        await scene.focus(channels=channels)
+        await scene.say(channel_id=post, who=CAT)
+        assert await is_told() == expected, channels
+    answer = env.log.last_id(post)
+    await scene.do("set_post_answer", {"message_id": answer}, channel_id=post)
+    await scene.do("delete_message", channel_id=post, message_id=answer)
+    assert await is_told()
+    await scene.focus(channels=[FORUM])
+    hidden = {"type": 1, "deny": str(int(P.VIEW_CHANNEL))}
+    await scene.do("set_channel_permission_overwrite", hidden, channel_id=FORUM, overwrite_id=BOB)
+    await scene.say(channel_id=post)
+    assert not await is_told()
+    names = dict(bot.take())
+    assert ("MESSAGE_CREATE" in names, name in names) == (True, False)

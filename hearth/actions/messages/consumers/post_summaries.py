@@ -18,6 +18,9 @@ from hearth.runtime.runtime import Runtime
 
 _PAGE_SIZE = 50
 
+MAX_SCANNED_REPLIES = 500
+"""A bot's log has one author and no end, and logins wait for the scan."""
+
 
 async def summarize_posts(
     runtime: Runtime, counts: Sequence[ThreadCount], changed: Collection[MessageKey] = ()
@@ -48,7 +51,7 @@ def _is_outdated(
     count: ThreadCount, changed: Collection[MessageKey], replies: Mapping[int, Message]
 ) -> bool:
     """Return whether a reply that the summary relies on may be gone, or have another author."""
-    if not count.is_summarized or (count.thread_id, count.other_reply_id) in changed:
+    if not count.is_summarized or _lost_other_reply(count, changed, replies):
         return True
     if (count.thread_id, count.last_reply_id) not in changed:
         return False
@@ -56,11 +59,21 @@ def _is_outdated(
     return last is None or last.author_id != count.last_author_id
 
 
+def _lost_other_reply(
+    count: ThreadCount, changed: Collection[MessageKey], replies: Mapping[int, Message]
+) -> bool:
+    if (count.thread_id, count.other_reply_id) not in changed:
+        return False
+    other = replies.get(count.other_reply_id)
+    return other is None or other.author_id == count.last_author_id
+
+
 async def _scan_replies(runtime: Runtime, count: ThreadCount) -> ThreadCount:
     """Read a post from its end, until two authors have replied."""
+    known_ids = count.last_reply_id, count.other_reply_id
     count = replace(count, is_summarized=True, last_reply_id=0, last_author_id=0, other_reply_id=0)
     before: int | None = None
-    while True:
+    for _ in range(0, MAX_SCANNED_REPLIES, _PAGE_SIZE):
         await runtime.load.yield_if_due(low_priority=False)
         records = await runtime.log.page(count.thread_id, _PAGE_SIZE, before=before)
         messages = decode_messages(records)
@@ -68,3 +81,5 @@ async def _scan_replies(runtime: Runtime, count: ThreadCount) -> ThreadCount:
         if count.other_reply_id or len(records) < _PAGE_SIZE or not messages:
             return count
         before = messages[-1].id
+    known = await runtime.log.fetch([(count.thread_id, id) for id in known_ids if id])
+    return with_replies(count, decode_messages(known))

@@ -7,16 +7,21 @@ scan whole threads and lose `total_message_sent`. Responses wait for this consum
 be a second behind.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 from msgspec.structs import replace
 
 from hearth.actions.messages.consumers.journal import message_keys
 from hearth.actions.messages.consumers.post_summaries import summarize_posts
+from hearth.core.batches import batched
 from hearth.core.messages.log import ADDITIONS, EntryKind, JournalRow
 from hearth.core.threads.events import PostSummaryUpdate
 from hearth.core.threads.models import ThreadCount
+from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.runtime import Runtime
+
+PUBLISH_BATCH_SIZE = 100
+"""A sweep can change a thousand posts at once, each with an event."""
 
 CountChange = tuple[ThreadCount, ThreadCount]
 """A thread's counters before and after."""
@@ -78,12 +83,26 @@ async def publish(runtime: Runtime, changes: list[CountChange]) -> None:
             aggregates.setdefault(key, []).append((old, new))
     for key, changed in aggregates.items():
         aggregate = await runtime.load_aggregate(key)
-        outdated = [old for old, new in changed if old.summary != new.summary]
-        # An event needs its thread in memory. First summaries come in thousands, so they load none.
-        await runtime.archived_threads.load(
-            aggregate, *(old.thread_id for old in outdated if old.is_summarized)
-        )
-        if (snapshot := aggregate.snapshot) is not None:
-            ids = [old.thread_id for old in outdated if snapshot.thread(old.thread_id)]
-            events = [PostSummaryUpdate(id) for id in ids]
-            runtime.publish(aggregate, [new for _, new in changed], events=events)
+        for batch in batched(changed, PUBLISH_BATCH_SIZE):
+            await _publish_batch(runtime, aggregate, batch)
+            if len(changed) > PUBLISH_BATCH_SIZE:
+                await runtime.load.yield_if_due(low_priority=False)
+
+
+async def _publish_batch(
+    runtime: Runtime, aggregate: Aggregate, changes: Sequence[CountChange]
+) -> None:
+    outdated = [(old, new) for old, new in changes if old.summary != new.summary]
+    # An event needs its thread in memory. First summaries come in thousands, so they load none.
+    await runtime.archived_threads.load(
+        aggregate, *(old.thread_id for old, _ in outdated if old.is_summarized)
+    )
+    if (snapshot := aggregate.snapshot) is None:
+        return
+    events: list[PostSummaryUpdate] = []
+    for old, new in outdated:
+        if (thread := snapshot.thread(new.thread_id)) is not None:
+            # Only a forum's list is loaded anew whenever it is opened.
+            ignores_focus = old.solved != new.solved or bool(thread.channel.contact)
+            events.append(PostSummaryUpdate(new.thread_id, ignores_focus=ignores_focus))
+    runtime.publish(aggregate, [new for _, new in changes], events=events)

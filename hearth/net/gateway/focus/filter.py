@@ -27,6 +27,7 @@ from hearth.core.messages.events import MessageAck, MessageCreate, MessageUpdate
 from hearth.core.messages.models import Message, MessageFlag
 from hearth.core.notifications.keywords import KeywordIndex
 from hearth.core.notifications.rules import keyword_text
+from hearth.core.threads.events import PostSummaryUpdate
 from hearth.core.threads.models import Thread
 from hearth.core.users.events import TypingStart
 from hearth.core.users.subscriptions import Focus, GuildFocus
@@ -48,6 +49,8 @@ def is_filtered(event: Event) -> bool:
         message = event.message
         is_link_preview = message.embeds and not message.attachments
         return bool(is_link_preview and message.edited_at_ms is None and not message.flags)
+    if isinstance(event, PostSummaryUpdate):
+        return not event.ignores_focus
     return event.name.startswith(_FILTERED)
 
 
