@@ -118,8 +118,10 @@ async def channel_search(scope: MessageScope, query: ChannelSearchQuery) -> Sear
     return await _search(scope, index, query, [scope.channel.id])
 
 
-async def find_threads_by_text(scope: ChannelScope, text: str) -> dict[int, int]:
-    """Return the newest matching message by thread, or nothing if the caller can't search now."""
+async def find_threads_by_text(scope: ChannelScope, text: str) -> dict[int, int] | None:
+    """Return the newest matching message by thread, or None if the index is not ready."""
+    if not can_read_content(scope):
+        return {}
     try:
         index = await _require_index(scope)
         scope.require(P.READ_MESSAGE_HISTORY)
@@ -129,8 +131,8 @@ async def find_threads_by_text(scope: ChannelScope, text: str) -> dict[int, int]
             return {}
         hits = await index.find(replace(criteria, limit=MAX_RESULTS))
     except ApiError as exc:
-        if exc.error is INDEX_NOT_READY or not can_read_content(scope):
-            return {}
+        if exc.error is INDEX_NOT_READY:
+            return None
         raise
     return dict(reversed(hits.found))
 

@@ -3,7 +3,7 @@
 from msgspec import UNSET
 
 from hearth.actions.messages.consumers.unread import catch_up
-from hearth.actions.messages.search import find_threads_by_text, render_hits
+from hearth.actions.messages.search import find_threads_by_text, is_index_behind, render_hits
 from hearth.actions.threads.forum_posts import first_messages
 from hearth.core.errors import WRONG_CHANNEL_TYPE, ApiError
 from hearth.core.guilds.channels import FORUM_TYPES, ChannelType
@@ -91,7 +91,8 @@ async def thread_search(scope: ChannelScope, query: ThreadSearchQuery) -> FoundP
 
     In a forum, pinned posts come first, and the response has the first messages and users.
     """
-    matches = await find_threads_by_text(scope, query.text) if query.text else {}
+    indexed = await find_threads_by_text(scope, query.text) if query.text else None
+    matches = indexed or {}
     in_forum = scope.channel.type in FORUM_TYPES
     sees_all = scope.member is None or can_view_private_threads(
         scope.snapshot, scope.member, scope.channel
@@ -128,6 +129,8 @@ async def thread_search(scope: ChannelScope, query: ThreadSearchQuery) -> FoundP
     if query.text:
         hits = await render_hits(scope, [(id, matches[id]) for id in page_ids if id in matches])
         result.matching_messages = [message for (message,) in hits]
+        if indexed is None or is_index_behind(scope.runtime):
+            result.doing_deep_historical_index = True
     if in_forum:
         result.first_messages = await first_messages(scope, page_ids)
         result.users = await _load_card_users(scope, page.threads)

@@ -41,3 +41,5 @@ class FoundPostsObject(FoundThreadsObject, gc=False, kw_only=True):
     """In a forum, the authors of the posts and of their last replies. A Hearth extension."""
     matching_messages: list[FoundMessageObject] | UnsetType = UNSET
     """With `text`, the newest message that matches in each thread. A Hearth extension."""
+    doing_deep_historical_index: bool | UnsetType = UNSET
+    """With `text`, true if some messages can't be searched yet. A Hearth extension."""

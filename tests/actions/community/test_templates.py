@@ -21,7 +21,7 @@ async def test_a_new_guild_equals_the_source_of_its_template(app: AppHarness) ->
     await channel(app, name="Vault", type=2, voice_encryption="required")
     tags = [{"name": "bug", "emoji_name": "🐛"}, {"name": "done", "moderated": True}]
     forum = {"available_tags": tags, "default_reaction_emoji": {"emoji_name": "👍"}}
-    posts = await channel(app, name="pics", type=16, default_sort_order=1, **forum)
+    posts = await channel(app, name="pics", type=16, default_sort_order=1, questions=True, **forum)
     await app.call("update_channel", ANN, {"flags": 16}, channel_id=int(posts))
     await app.call("update_guild", ANN, {"system_channel_id": TEXT}, guild_id=GUILD)
     created = await app.call("create_guild_template", ANN, {"name": "Club"}, guild_id=GUILD)
@@ -36,6 +36,7 @@ async def test_a_new_guild_equals_the_source_of_its_template(app: AppHarness) ->
     assert (channels["Stage"]["type"], channels["Stage"]["permission_overwrites"]) == (2, [])
     assert [tag["name"] for tag in channels["pics"]["available_tags"]] == ["bug", "done"]
     assert (channels["pics"]["exact_type"], channels["pics"]["flags"]) == (16, 16)
+    assert channels["pics"]["questions"]
     guild = await app.call("create_guild_from_template", ANN, {"name": "Den"}, code=created["code"])
     assert guild["owner_id"] == str(ANN)
     again = await app.call("create_guild_template", ANN, {"name": "x"}, guild_id=int(guild["id"]))

@@ -2,18 +2,22 @@
 
 from pathlib import Path
 from typing import Any
+from unittest.mock import AsyncMock
 
+import msgspec
 import pytest
 
 from hearth.actions.messages.consumers import post_summaries, search, unread
 from hearth.actions.threads.auto_archive import maintain_threads
 from hearth.core import errors
+from hearth.core.commits import Commit, decode_commit, encode_commit
 from hearth.core.imports.foreign import ForeignChannel, ForeignThreadState, ForeignUser
 from hearth.core.imports.models import SourceSpec
 from hearth.core.imports.ports import ImportSource
 from hearth.core.operations import Principal
 from hearth.core.permissions import P
 from hearth.core.serialization import timestamp
+from hearth.core.threads.events import PostSummaryUpdate
 from hearth.core.threads.models import ThreadCount
 from hearth.store.imports.archive import ImportArchive
 from hearth.store.imports.hearth_export import HearthExportSource
@@ -254,6 +258,34 @@ async def test_a_bump_is_no_reply(
     assert [user["username"] for user in (await board.search())["users"]] == ["ann", "bob"]
 
 
+async def test_a_long_monologue_is_not_read_whole(
+    app: AppHarness, board: HelpForum, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(post_summaries, "_PAGE_SIZE", 2)
+    monkeypatch.setattr(post_summaries, "MAX_SCANNED_REPLIES", 2, raising=False)
+    bumps = [await send_message(app, BOB, board.post) for _ in range(5)]
+    assert await board.status() == "open"
+    page = AsyncMock(wraps=app.leader.log.page)
+    monkeypatch.setattr(app.leader.log, "page", page)
+    edit = {"content": "Better"}
+    await app.call("update_message", CAT, edit, channel_id=board.post, message_id=board.reply)
+    assert (await board.status(), page.call_count) == ("open", 0)
+    await board.delete(bumps[-1])
+    page.reset_mock()
+    assert (await board.status(), page.call_count) == ("open", 1)
+    await board.delete(board.reply)
+    page.reset_mock()
+    assert (await board.status(), page.call_count) == ("unanswered", 1)
+
+
+def test_older_workers_decode_summaries_as_an_update_of_no_thread() -> None:
+    events = [PostSummaryUpdate(1), PostSummaryUpdate(2)]
+    data = encode_commit(Commit(GUILD, 1, 1, events=events))
+    ((name, part),) = msgspec.msgpack.decode(data)[5]
+    assert (name, msgspec.msgpack.decode(part)["thread_id"]) == ("ThreadUpdate", 0)
+    assert decode_commit(data).events == events
+
+
 async def test_posts_from_before_the_upgrade_get_a_summary(
     app: AppHarness, board: HelpForum
 ) -> None:
@@ -285,6 +317,52 @@ async def test_search_covers_titles_and_messages(app: AppHarness, board: HelpFor
     app.principals[CAT] = Principal(kind="bot", user_id=CAT)  # It lacks the content intent.
     found = await app.call("thread_search", CAT, query=query, channel_id=forum_id)
     assert found["threads"] == []
+
+
+async def test_search_says_that_it_lacks_the_messages(app: AppHarness, board: HelpForum) -> None:
+    await search.catch_up(app.leader)
+    assert "doing_deep_historical_index" not in await board.search(text="Q")
+    with pytest.MonkeyPatch.context() as patched:
+        unready = AsyncMock(return_value=False)
+        patched.setattr("hearth.actions.messages.search.prepare_search", unready)
+        found = await board.search(text="Q")
+    assert (len(found["threads"]), found["doing_deep_historical_index"]) == (1, True)
+
+
+@pytest.mark.parametrize("parameter", ["text", "similar_to"])
+async def test_search_leaks_no_hidden_thread(
+    app: AppHarness, board: HelpForum, parameter: str
+) -> None:
+    query = {parameter: "secret"}
+    await send_message(app, CAT, await start_thread(app, ANN, name="Secret", kind=11), "secret")
+    await send_message(app, ANN, await start_thread(app, ANN, name="Secret", kind=12), "secret")
+    await search.catch_up(app.leader)
+    for who, total in ((ANN, 2), (BOB, 1)):
+        found = await app.call("thread_search", who, query=query, channel_id=TEXT)
+        assert (found["total_results"], len(found["threads"])) == (total, total)
+        assert len(found.get("matching_messages", [])) == (total if parameter == "text" else 0)
+    refusals = {
+        P.VIEW_CHANNEL: errors.MISSING_ACCESS,
+        P.READ_MESSAGE_HISTORY: errors.MISSING_PERMISSIONS,
+    }
+    for bits, error in refusals.items():
+        await board.deny(BOB, bits)
+        forum_id = int(board.forum["id"])
+        await app.expect_error(error, "thread_search", BOB, query=query, channel_id=forum_id)
+
+
+async def test_search_checks_access_after_waiting_for_the_index(
+    app: AppHarness, board: HelpForum, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def lose_history(*_: object) -> bool:
+        await board.deny(BOB, P.READ_MESSAGE_HISTORY)
+        return True
+
+    await search.catch_up(app.leader)
+    monkeypatch.setattr("hearth.actions.messages.search.prepare_search", lose_history)
+    with pytest.raises(errors.ApiError) as caught:
+        await board.search(text="like")
+    assert caught.value.error is errors.MISSING_PERMISSIONS
 
 
 async def test_similar_posts_come_by_rank(board: HelpForum) -> None:

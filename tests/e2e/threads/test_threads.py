@@ -100,6 +100,10 @@ async def use_a_forum(page: Page, bob: Client, forum: str, look: Look) -> None:
     await page.get_by_role("button", name="New post").click()
     await expect(page.get_by_role("heading", name="Similar posts")).to_be_visible()
     await page.get_by_label("Title").fill("Cracks in plates")
+    await page.get_by_role("button", name="Cancel").click()
+    await expect(titles).to_have_text(["Cracks in bowls"])  # The title is not a search.
+    await page.get_by_role("button", name="New post").click()
+    await expect(page.get_by_label("Title")).to_have_value("Cracks in plates")
     await page.get_by_role("textbox", name="Message").fill("After the second firing")
     image = {"name": "a.png", "mimeType": "image/png", "buffer": still()}
     await page.locator("input[type=file]").set_input_files(image)  # pyright: ignore[reportArgumentType]

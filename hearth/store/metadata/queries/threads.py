@@ -155,7 +155,8 @@ class ThreadQueries(BaseQueries):
             rows = connection.bulk(["id", "name_words"], f"FROM channels {where}", parameters)
             return rank_similar(title, [(row[0], row[1]) for row in rows])
 
-        return await self._database.read(read)
+        # An ordinary read shares its thread with short ones, which would wait for the ranking.
+        return await self._database.read(read, consistent=True)
 
     async def find_titles(self, criteria: TitleCriteria, limit: int) -> list[int]:
         """Return the IDs of the first threads whose names match a message search."""

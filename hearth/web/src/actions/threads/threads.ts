@@ -119,6 +119,8 @@ export interface FoundThreads {
   first_messages?: Message[];
   /** With `text`, one message of each thread that has its words. */
   matching_messages?: Message[];
+  /** With `text`, whether some messages can't be searched yet. */
+  doing_deep_historical_index?: boolean;
   /** The authors of posts and of their last replies. */
   users?: User[];
 }

@@ -29,7 +29,7 @@ export function draftOf(key: string, saved: () => string): Draft {
 }
 
 /** Keys that hold the state of a dialog, a choice or a forum's search, which nobody would miss. */
-const VIEW_STATE = /^(security|devices|export|formerGuild)\.|^account\.(disable|deletion)|\.(library|title)$/;
+const VIEW_STATE = /^(security|devices|export|formerGuild)\.|^account\.(disable|deletion)|\.(library|title|search)$/;
 
 /** Return whether any form has unsaved text. */
 export const hasFormDrafts = (): boolean => Object.keys(drafts).some((key) => !VIEW_STATE.test(key));

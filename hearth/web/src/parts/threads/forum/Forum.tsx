@@ -7,6 +7,7 @@ import { marker } from "../../../core/messages/search.ts";
 import { type Channel, ChannelType, type Id } from "../../../core/api/types.ts";
 import { forums as text } from "../../../i18n/forums.ts";
 import { lost } from "../../../i18n/lost.ts";
+import { search as searchText } from "../../../i18n/search.ts";
 import { may } from "../../../store/guilds/channels.ts";
 import { keep, read as readStored, remembered } from "../../../store/shell/kept.ts";
 import { place } from "../../../store/shell/place.ts";
@@ -49,7 +50,7 @@ export default function Forum(props: { forum: Channel }): JSX.Element {
   const { forum } = props;
   const { id } = forum;
   const title = draftOf(`${id}.title`, () => "");
-  // The same text is the search or a new post's title. Only a title is stored, like the rest of its draft.
+  const search = draftOf(`${id}.search`, () => "");
   const titleKey = `postTitle.${myId()}.${id}`;
   const unsentTitle = readStored<string>(titleKey, "");
   if (unsentTitle) title.set(unsentTitle);
@@ -75,10 +76,11 @@ export default function Forum(props: { forum: Channel }): JSX.Element {
     status: (forum.questions && filters[id]?.status) || null,
   });
   keepInEntry(`forum.${id}.filter`, filter, (saved) => setFilters(id, saved));
-  const words = createMemo(() => (isWriting() ? "" : title().trim()));
+  const words = createMemo(() => (isWriting() ? "" : search().trim()));
   const mark = createMemo(() => (words() ? marker(words()) : undefined));
   /** For each post, the message in which the search found its words. */
   const [matchIds, setMatchIds] = createSignal<Record<Id, Id>>({});
+  const [isIndexing, setIndexing] = createSignal(false);
   const query = (): ThreadQuery => ({
     text: words() || undefined,
     status: filter().status ?? undefined,
@@ -86,7 +88,9 @@ export default function Forum(props: { forum: Channel }): JSX.Element {
     tag_setting: view().allTags ? "match_all" : "match_some",
     sort_by: view().newest ? "creation_time" : "last_message_time",
   });
-  const found = foundThreads(id, query, ({ first_messages = [], matching_messages: matches = [] }, isFirstPage) => {
+  const found = foundThreads(id, query, (page, isFirstPage) => {
+    const { first_messages = [], matching_messages: matches = [] } = page;
+    setIndexing(Boolean(page.doing_deep_historical_index));
     keepCardMessages([...matches, ...first_messages]);
     const earlier = isFirstPage ? {} : matchIds();
     setMatchIds({ ...earlier, ...Object.fromEntries(matches.map((one) => [one.channel_id, one.id])) });
@@ -112,6 +116,8 @@ export default function Forum(props: { forum: Channel }): JSX.Element {
   const startWriting = () => {
     // The form needs the wide column.
     if (place().thread) closeThread();
+    if (search().trim()) title.set(search());
+    search.clear();
     setWriting(true);
   };
   const stopWriting = () => {
@@ -130,7 +136,7 @@ export default function Forum(props: { forum: Channel }): JSX.Element {
       <div class={styles.page}>
         <Show when={!isWriting()} fallback={[<Guidelines forum={forum} />, <NewPost forum={forum} title={title} onClose={stopWriting} />]}>
           <div class={styles.tools}>
-            <FindField label={text.find} value={title()} onInput={title.set} />
+            <FindField label={text.find} value={search()} onInput={search.set} />
             <Show when={forum.topic}>
               <Button kind="quiet" icon="rules" data-tip={tip(text.guidelines)} aria-expanded={showsGuidelines()} onClick={() => setShowsGuidelines(!showsGuidelines())}>
                 {text.guidelines}
@@ -150,6 +156,9 @@ export default function Forum(props: { forum: Channel }): JSX.Element {
           <Show when={!mayPost()}>
             <p class="soft small">{whyHeld(forum.guild_id) ?? text.closed}</p>
             <Show when={unsentIn(id)}>{(unsent) => <KeptText text={unsent()} guildId={forum.guild_id} note={lost.keptHere} />}</Show>
+          </Show>
+          <Show when={isIndexing()}>
+            <p class="soft small">{searchText.gaps.behind}</p>
           </Show>
           <h2 class="unseen">{text.posts}</h2>
           <ul class={styles.posts} data-gallery={view().gallery || undefined} aria-busy={found.phase() === "loading"}>
