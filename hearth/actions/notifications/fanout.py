@@ -96,6 +96,7 @@ class CandidateSet(Struct, eq=False):
 
     guild: Guild | None
     views: VisibilityIndex | None
+    channel_ancestry: tuple[int, ...]
     until_ms: int
     user_ids: set[int]
 
@@ -252,7 +253,7 @@ class NotificationFanout:
             elif (thread := snapshot.thread(post.channel_id)) is not None and not post.roles:
                 others = user_ids.intersection(thread.members) | matched
             elif is_large and not post.roles and not post.everyone and not decided:
-                candidates = self._get_candidates(aggregate, post.channel_id, user_ids, now_ms)
+                candidates = self._get_candidates(aggregate, post, user_ids, now_ms)
                 # This message settles nothing for its author or the users it mentions.
                 undecided = user_ids & {post.author_id, *post.users}
                 others, candidates.user_ids = candidates.user_ids & user_ids, undecided
@@ -279,20 +280,22 @@ class NotificationFanout:
         return True
 
     def _get_candidates(
-        self, aggregate: Aggregate, channel_id: int, user_ids: set[int], now_ms: int
+        self, aggregate: Aggregate, post: NotifiablePost, user_ids: set[int], now_ms: int
     ) -> CandidateSet:
         """Return the users to evaluate for a large channel's next ordinary message."""
         guild = None if aggregate.snapshot is None else aggregate.snapshot.guild
+        channel_id, ancestry = post.channel_id, post.channel_ancestry
         candidates = self._candidates.get(channel_id)
         if (
             candidates is None
             or now_ms >= candidates.until_ms
             or candidates.guild is not guild
             or candidates.views is not aggregate.visibility
+            or candidates.channel_ancestry != ancestry  # People can mute a category.
         ):
             remaining = user_ids.difference(self._delay_queue.waiting_users(channel_id))
             candidates = self._candidates[channel_id] = CandidateSet(
-                guild, aggregate.visibility, now_ms + CANDIDATES_TTL_MS, remaining
+                guild, aggregate.visibility, ancestry, now_ms + CANDIDATES_TTL_MS, remaining
             )
         return candidates
 

@@ -516,6 +516,23 @@ async def test_large_channels_cost_little_and_forget_nobody(
     assert [to for to, _ in await phones.new(60)] == [CAT]
 
 
+async def test_a_large_channel_notifies_once_it_leaves_a_muted_category(
+    app: AppHarness, phones: DeviceEnv, monkeypatch: pytest.MonkeyPatch
+):
+    monkeypatch.setattr("hearth.actions.notifications.fanout.LARGE_AUDIENCE_SIZE", 1)
+    body = {"name": "quiet", "type": 4}
+    category = await app.call("create_guild_channel", ANN, body, guild_id=GUILD)
+    await app.call("update_channel", ANN, {"parent_id": category["id"]}, channel_id=TEXT)
+    muted = {"channel_overrides": {category["id"]: {"muted": True}}}
+    await app.call("update_notification_settings", BOB, muted, guild_id=str(GUILD))
+    await say(app, ANN, "inside")
+    await phones.new()
+    await app.call("update_channel", ANN, {"parent_id": None}, channel_id=TEXT)
+    await say(app, ANN, "outside")
+    await phones.new()
+    assert BOB in [to for to, _ in await phones.new(61)]
+
+
 async def test_the_author_in_a_large_channel_gets_the_answer(
     app: AppHarness, phones: DeviceEnv, monkeypatch: pytest.MonkeyPatch
 ):
