@@ -27,7 +27,7 @@ from typing import Any, TypeVar, cast
 from msgspec import Raw, Struct
 
 from hearth.core.cluster.partitions import partition_of
-from hearth.core.errors import MISSING_SCOPE, SHUTTING_DOWN, UNAUTHORIZED, ApiError
+from hearth.core.errors import MISSING_SCOPE, SHUTTING_DOWN, UNAUTHORIZED, ApiError, rate_limited
 from hearth.core.guilds.partial import PARTIAL_READS
 from hearth.core.idempotency import CHANGE_PARAM
 from hearth.core.messages.files.attachments import Upload
@@ -58,7 +58,7 @@ from hearth.runtime.scopes import LOCATION_PARAM, GuildScope, Params, Scope
 from hearth.runtime.state.activity import WRITE_METHODS
 from hearth.runtime.voice import load_voice_bots, reconcile_voice_states
 from hearth.util.fair_queue import on_behalf_of, share_loop
-from hearth.util.outside_lock import Attempts, Restart, forbid_restart, holding
+from hearth.util.outside_lock import MAX_RESTARTS, Attempts, Restart, forbid_restart, holding
 
 T = TypeVar("T")
 
@@ -353,6 +353,8 @@ async def _run_attempts(
                 with holding(attempts):
                     return await _run_locked(call, aggregate, scope)
             except Restart as restart:
+                if attempts.number >= MAX_RESTARTS:
+                    raise rate_limited(retry_after=1) from None
                 await attempts.prepare_next(restart)
             aggregate, scope = await _reload(call, thread_id), None
     finally:

@@ -16,6 +16,9 @@ T = TypeVar("T")
 
 logger = logging.getLogger(__name__)
 
+MAX_RESTARTS = 50
+"""A post under all rules needs about 25. Only rules that keep changing can cause more."""
+
 
 class Restart(BaseException):
     """Ends an attempt, so that `work` can run without the lock. No handler may catch it."""

@@ -178,6 +178,8 @@ async def _find_spam(
     *,
     edit: bool,
 ) -> AutomodMatch | None:
+    if rule.mention_raids and is_repeat(("mentions", edit, *submission.parts)):
+        rule = replace(rule, mention_raids=False)  # An earlier attempt has counted them.
     post = AutomodPost(
         submission=submission,
         author_id=member.user_id,

@@ -4,12 +4,14 @@ import asyncio
 import logging
 import threading
 from functools import partial
+from math import inf
 
 import pytest
 
 from hearth.actions.messages import automod
 from hearth.actions.messages.files import assets
 from hearth.core.errors import ApiError
+from hearth.core.moderation.automod import spam
 from hearth.core.operations import OPERATIONS
 from hearth.core.serialization import timestamp
 from hearth.runtime.scopes import GuildScope
@@ -109,6 +111,34 @@ async def test_a_rule_that_changes_during_a_slow_match_applies(app, monkeypatch)
     slow_matches(monkeypatch, partial(app.call, "update_auto_moderation_rule", ANN, body, **ids))
     with pytest.raises(ApiError, match="200001"):
         await set_bio(app, "dog")
+
+
+async def test_a_call_does_not_start_over_forever(app, monkeypatch):
+    ids, matches = await rule(app), []
+
+    async def change_rule_and_match(match):
+        matches.append(match)
+        assert len(matches) <= outside_lock.MAX_RESTARTS
+        app.clock.seconds += 10
+        await app.call("update_auto_moderation_rule", ANN, {"name": f"{len(matches)}"}, **ids)
+
+    slow_matches(monkeypatch)
+    monkeypatch.setattr(automod, "match_in_thread", change_rule_and_match)
+    with pytest.raises(ApiError) as refusal:
+        await set_bio(app, "cat")
+    assert refusal.value.error.status == 429
+
+
+async def test_a_call_that_starts_over_counts_its_mentions_once(app, monkeypatch):
+    metadata = {"mention_total_limit": 20, "mention_raid_protection_enabled": True}
+    await rule(app, trigger_type=5, trigger_metadata=metadata)
+    monkeypatch.setattr(spam, "RAID_AUTHORS", 1)
+    monkeypatch.setattr(spam, "RAID_MENTIONS", 2)
+    monkeypatch.setattr(spam, "NEW_ACCOUNT_AGE_MS", inf)
+    body = {"bio": f"<@{ANN}>", "avatar": data_uri(still())}
+    assert (await app.call("update_my_guild_member", BOB, body, guild_id=GUILD))["avatar"]
+    with pytest.raises(ApiError, match="200001"):
+        await set_bio(app, f"<@{CAT}>")
 
 
 async def test_a_call_that_starts_over_alerts_once(app, monkeypatch):
