@@ -3,6 +3,7 @@
 The decoder would hold the GIL while it fills the memory of a whole string.
 """
 
+import secrets
 from collections import deque
 from collections.abc import Sequence
 from typing import Any
@@ -23,8 +24,8 @@ def decode_in_steps(raw: bytes, long_strings: Sequence[range]) -> Any:
     parts: list[bytes] = []
     texts: dict[str, str] = {}
     end = 0
-    for number, span in enumerate(long_strings):
-        placeholder = f"\0long string {number}"
+    for span in long_strings:
+        placeholder = secrets.token_hex()  # No request can imitate it.
         texts[placeholder] = _decode_string(raw, span)
         parts += raw[end : span.start - 1], msgspec.json.encode(placeholder)
         end = span.stop + 1
@@ -47,16 +48,16 @@ def _decode_string(raw: bytes, span: range) -> str:
 
 
 def _put_back(root: list[Any], texts: dict[str, str]) -> None:
-    """Replace each placeholder once, so that a request can't multiply a text by imitating one."""
+    """Replace the placeholders. A repeated field may have dropped one."""
     containers = deque[Any]([root])
     while containers and texts:
         container = containers.popleft()
         is_object = hasattr(container, "keys")
         for key in [*container] if is_object else range(len(container)):
+            if key in texts:
+                raise too_large(f"a key of more than {MAX_TEXT_BYTES:,} bytes")
             value = container[key]
             if type(value) is str and value in texts:
                 container[key] = texts.pop(value)
             elif type(value) in (dict, list):
                 containers.append(value)
-    if texts:
-        raise too_large(f"a key or a repeated field of more than {MAX_TEXT_BYTES:,} bytes")

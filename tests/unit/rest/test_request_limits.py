@@ -166,26 +166,45 @@ def test_values_are_counted_exactly_across_chunks(monkeypatch):
             check_json_size(raw)
 
 
-def test_long_strings_are_decoded_in_pieces_as_they_would_be_whole(monkeypatch):
+def _random_json(rng: random.Random, depth: int) -> bytes:
+    """Return JSON with long and short strings, and with repeated fields."""
+    kind = rng.randrange(5 if depth else 3)
+    if kind == 0:
+        return rng.choice(
+            [b"1.5", b"null", b'"\\"\\\\"', '"é"'.encode(), b'"\\u0000long string 0"']
+        )
+    if kind < 3:
+        parts = [b"A", b"\\/", b"\\n", b"\\u002B", b"\\u00e9", b",[{"]
+        return b'"%b"' % b"".join(rng.choices(parts, k=rng.randrange(80)))
+    items = [_random_json(rng, depth - 1) for _ in range(rng.randrange(4))]
+    if kind == 3:
+        return b"[%b]" % b", ".join(items)
+    return b"{%b}" % b",".join(b'"%d":%b' % (rng.randrange(3), item) for item in items)
+
+
+def test_any_json_is_decoded_in_pieces_as_it_would_be_whole(monkeypatch):
     rng = random.Random(1)
     monkeypatch.setattr(json_limits, "MAX_TEXT_BYTES", 100)
-    monkeypatch.setattr(json_limits, "MAX_CONTAINERS", 20)
-    for _ in range(300):
+    monkeypatch.setattr(json_limits, "MAX_CONTAINERS", 50)
+    for _ in range(500):
         monkeypatch.setattr(json_limits, "_CHUNK_BYTES", rng.randrange(8, 30))
         monkeypatch.setattr(long_strings, "PIECE_BYTES", rng.randrange(7, 30))
-        first, second = (
-            b"".join(rng.choices([b"A", b"\\/", b"\\n", b"\\u002B", b",[{"], k=150)) for _ in "ab"
-        )
-        raw = b'{"a":"\\"\\\\","b":[1,{"c":"%b"}],"d":"%b"}' % (first, second)
-        assert len(check_json_size(raw)) == 2
+        raw = b"[%b,%b]" % (_random_json(rng, 3), _random_json(rng, 3))
         assert decode_untyped(raw) == json.loads(raw)
+        cut = rng.randrange(len(raw))
+        damaged = raw[:cut] + rng.choice([b"\n", b"x"]) + raw[cut + 1 :]
+        try:
+            expected = json.loads(damaged)
+        except ValueError:
+            with pytest.raises(ApiError):
+                decode_untyped(damaged)
+        else:
+            assert decode_untyped(damaged) == expected
 
 
-def test_a_long_string_cannot_be_multiplied_or_be_a_key():
-    text, imitation = "a" * 2 * MAX_TEXT_BYTES, "\0long string 0"
-    assert decode_untyped(encode([text, imitation])) == [text, imitation]
+def test_a_long_string_cannot_be_a_key():
     with pytest.raises(ApiError, match="50035"):
-        decode_untyped(encode({text: 1}))
+        decode_untyped(encode({"a" * 2 * MAX_TEXT_BYTES: 1}))
 
 
 def test_forms_are_unescaped_as_by_the_standard_library():
