@@ -371,6 +371,21 @@ async def test_a_prune_removes_exactly_the_members_that_it_named(
     assert (await app.snapshot()).members.keys() == {ANN, CAT, 3004, 3006, 3007}
 
 
+async def test_a_prune_spares_whoever_ranks_as_high_as_its_moderator(app: AppHarness) -> None:
+    low = int((await app.call("create_guild_role", ANN, {}, guild_id=GUILD))["id"])
+    everyone = {"permissions": str(P.KICK_MEMBERS | P.MANAGE_GUILD)}
+    await app.call("update_guild_role", ANN, everyone, guild_id=GUILD, role_id=GUILD)
+    await add(app, 3001, "plain")
+    await add(app, 3002, "low", roles=(low,))
+    await add(app, 3003, "peer", roles=tuple(sorted((low, MODS))))
+    await app.run_job(flush_last_seen)
+    app.clock.seconds += 40 * DAY_S
+    body = {"include_roles": [str(low), str(MODS)]}
+    assert await app.call("prune_guild", BOB, body, guild_id=GUILD) == {"pruned": 0}
+    await app.call("prune_guild", CAT, body, guild_id=GUILD)
+    assert (await app.snapshot()).members.keys() - {BOB} == {ANN, CAT, 3003}
+
+
 async def test_a_prune_and_actions_on_many_can_be_undone(app: AppHarness) -> None:
     await add(app, DAN, "dan", nick="D")
     before = dict((await app.snapshot()).members)

@@ -9,7 +9,7 @@ from hearth.core.moderation.member_records import JoinSource
 from hearth.core.users.models import User
 from hearth.core.users.settings import JSON_SETTINGS, UserSetting
 from hearth.store.metadata import SqlMetadataStore
-from tests.contract.samples import entities
+from tests.contract.samples import entities, threads
 from tests.contract.samples.entities import ANN, GUILD
 
 DAN = User(id=9000, username="dan")
@@ -45,3 +45,18 @@ async def test_a_deleted_guild_does_not_count_toward_the_limit(populated: SqlMet
     assert (await populated.load_join_facts(GUILD, DAN.id, 1)).guild_count == 2
     await populated.commit([], [OTHER])
     assert (await populated.load_join_facts(GUILD, DAN.id, 1)).guild_count == 1
+
+
+async def test_removing_many_members_keeps_their_threads_elsewhere(
+    populated: SqlMetadataStore,
+) -> None:
+    here, elsewhere = (
+        [Member(guild_id=id, user_id=user.id, joined_at_ms=0) for user in (DAN, EVE)]
+        for id in (GUILD, OTHER.id)
+    )
+    joined = replace(threads.joined, user_id=DAN.id)
+    await populated.commit([DAN, EVE, OTHER, *here, *elsewhere, threads.thread, joined], [])
+    await populated.commit([], elsewhere)
+    assert await populated.thread_memberships(DAN.id) == [joined]
+    await populated.commit([], here)
+    assert await populated.thread_memberships(DAN.id) == []

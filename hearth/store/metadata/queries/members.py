@@ -1,8 +1,11 @@
 """Members in SQL."""
 
-from collections.abc import Callable, Iterable
-from itertools import filterfalse
+from collections.abc import Callable, Iterable, Sequence
+from itertools import filterfalse, groupby
+from operator import attrgetter
 from typing import Any
+
+from msgspec import Struct
 
 from hearth.core.batches import batched
 from hearth.core.cluster.partitions import PartitionFilter
@@ -16,7 +19,23 @@ from hearth.store.sql.database import Deferred, SqlConnection
 
 UserLookup = Callable[[int], User | None]
 
-MEMBERS = Table(Member, "members", ["guild_id", "user_id"])
+
+class _MemberTable(Table[Member]):
+    def delete(self, connection: SqlConnection, structs: Sequence[Struct]) -> None:
+        """Delete members. Their thread memberships go first, in the order of the table.
+
+        The cascade would go member by member, and return to the same pages again and again.
+        """
+        for guild_id, members in groupby(structs, attrgetter("guild_id")):
+            user_ids = [*map(attrgetter("user_id"), members)]
+            if len(user_ids) > 1:
+                among, ids = connection.in_condition("user_id", user_ids)
+                sql = f"DELETE FROM thread_members WHERE {among} AND guild_id = ?"  # noqa: S608
+                connection.execute(sql, (ids, guild_id))
+        super().delete(connection, structs)
+
+
+MEMBERS = _MemberTable(Member, "members", ["guild_id", "user_id"])
 
 _PAGE_SIZE = 2_000
 """Rows decoded at a time. They take about a millisecond, in which the event loop cannot run."""
