@@ -174,6 +174,18 @@ class OutboundPolicy:
         if _is_numeric(host) and not is_public_address(host):
             raise BlockedHostError(f"{host} is not a public address.")
 
+    def upgrade_url(self, url: URL) -> URL:
+        """Return the URL that is really requested. A name that the proxy looks up needs HTTPS.
+
+        A member's name server can answer the proxy's lookup with an internal address. No internal
+        host has a certificate for the member's name, so it gets no request.
+        """
+        if self._proxy is None or url.scheme != "http" or url.port not in DEFAULT_PORTS:
+            return url
+        if self.is_allowlisted(url) or self._bypasses_proxy(url) or _is_numeric(url.raw_host or ""):
+            return url
+        return url.with_scheme("https").with_port(None)
+
     async def resolve(self, host: str, port: int) -> list[str]:
         """Return the IP addresses of a host; `BlockedHostError` if one of them is internal."""
         addresses = await asyncio.shield(await self._start_lookup(host))
@@ -227,7 +239,7 @@ class OutboundPolicy:
             request.update_proxy(proxy=None, proxy_auth=None, proxy_headers=None)
         elif self._proxy is not None and not self.is_allowlisted(url):
             await self._check_proxied_host(request.host)
-            request.url = _require_certificate(url)
+            request.url = self.upgrade_url(url)
         return await send(request)
 
     def _bypasses_proxy(self, url: URL) -> bool:
@@ -241,7 +253,7 @@ class OutboundPolicy:
         """Raise `BlockedHostError` for an internal host, which the proxy might connect to.
 
         A public name that this machine can't resolve passes, because many networks leave all
-        outside names to their proxy. `_require_certificate` covers those.
+        outside names to their proxy. `upgrade_url` covers those.
         """
         if _is_numeric(host):
             return
@@ -264,17 +276,6 @@ async def follow_no_proxy(request: ClientRequest, send: ClientHandlerType) -> Cl
     if any(is_exempt(request.url, exemption) for exemption in read_exemptions()):
         request.update_proxy(proxy=None, proxy_auth=None, proxy_headers=None)
     return await send(request)
-
-
-def _require_certificate(url: URL) -> URL:
-    """Return a proxied URL with HTTPS, unless it has an IP address.
-
-    A proxy makes its own lookup, to which a member's name server can answer with an internal
-    address. No internal host has a certificate for the member's name, so it gets no request.
-    """
-    if url.scheme == "https" or _is_numeric(url.raw_host or ""):
-        return url
-    return url.with_scheme("https").with_port(None)
 
 
 def _require_public(host: str, addresses: list[str]) -> None:

@@ -10,6 +10,9 @@ from urllib.parse import quote, urljoin, urlsplit
 from aiohttp import (
     ClientConnectorCertificateError,
     ClientError,
+    ClientHttpProxyError,
+    ClientOSError,
+    ClientProxyConnectionError,
     ClientResponse,
     ClientSession,
     ClientTimeout,
@@ -21,6 +24,7 @@ from hearth.core.messages.previews.ports import (
     FetchBlockedError,
     FetchCertificateError,
     FetchError,
+    FetchHttpsRequiredError,
     FetchStatusError,
     WebResponse,
 )
@@ -36,6 +40,8 @@ MAX_HEADER_BYTES = 32 << 10
 """Content security policies often exceed aiohttp's default of 8 KB."""
 
 CHUNK_BYTES = 64 << 10
+
+_REDIRECTS = 301, 302, 303, 307, 308
 
 _IMAGE_PATH = re.compile(r"\.(png|jpe?g|gif|webp|avif)$", re.IGNORECASE)
 
@@ -68,7 +74,9 @@ class HttpWebClient:
             cookie_jar=CookieJar(unsafe=True, quote_cookie=False),
         ) as session:
             try:
-                response = await _follow_redirects(session, url, timeout_s or REQUEST_TIMEOUT_S)
+                response = await self._follow_redirects(
+                    session, url, timeout_s or REQUEST_TIMEOUT_S
+                )
             except BlockedHostError as error:
                 raise FetchBlockedError(str(error)) from error
             except ClientConnectorCertificateError as error:
@@ -89,23 +97,35 @@ class HttpWebClient:
             finally:
                 response.close()
 
+    async def _follow_redirects(
+        self, session: ClientSession, url: str, timeout_s: float
+    ) -> ClientResponse:
+        deadline = time.monotonic() + timeout_s
+        for _ in range(MAX_REDIRECTS + 1):
+            written = _encode_url(url)
+            # The session would upgrade it too, but only after it has left out secure cookies.
+            target = self._policy.upgrade_url(written)
+            try:
+                response = await _request(session, target, deadline)
+            except (ClientHttpProxyError, ClientOSError, TimeoutError) as error:
+                if target == written or isinstance(error, ClientProxyConnectionError):
+                    raise
+                raise FetchHttpsRequiredError("The site has no working HTTPS.") from error
+            if response.status not in _REDIRECTS or "Location" not in response.headers:
+                return response
+            response.close()
+            url = urljoin(str(target), response.headers["Location"])
+        raise FetchError("The server redirects too often.")
 
-async def _follow_redirects(session: ClientSession, url: str, timeout_s: float) -> ClientResponse:
-    deadline = time.monotonic() + timeout_s
-    for _ in range(MAX_REDIRECTS + 1):
-        target = _encode_url(url)
-        response = await session.get(
-            target,
-            # Image hosts send a viewer page to clients that accept HTML.
-            headers={"Accept": "image/*, */*;q=0.1"} if _IMAGE_PATH.search(target.path) else None,
-            allow_redirects=False,
-            timeout=ClientTimeout(total=max(deadline - time.monotonic(), 0.001)),
-        )
-        if response.status not in (301, 302, 303, 307, 308) or "Location" not in response.headers:
-            return response
-        response.close()
-        url = urljoin(str(target), response.headers["Location"])
-    raise FetchError("The server redirects too often.")
+
+async def _request(session: ClientSession, url: URL, deadline: float) -> ClientResponse:
+    return await session.get(
+        url,
+        # Image hosts send a viewer page to clients that accept HTML.
+        headers={"Accept": "image/*, */*;q=0.1"} if _IMAGE_PATH.search(url.path) else None,
+        allow_redirects=False,
+        timeout=ClientTimeout(total=max(deadline - time.monotonic(), 0.001)),
+    )
 
 
 def _encode_url(url: str) -> URL:

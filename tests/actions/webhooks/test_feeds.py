@@ -94,6 +94,16 @@ async def test_a_home_page_without_a_link_and_other_previews(env: FeedEnv) -> No
     assert await problem("ftp://kiln.invalid") == "invalid_url"
 
 
+async def test_a_site_that_a_proxy_cannot_reach_with_https_is_explained(env: FeedEnv) -> None:
+    # As a proxy, the site refuses every tunnel.
+    outside = OutboundPolicy([], look_up, proxy=f"http://{env.site.host}")
+    for leader in env.app.leaders:
+        leader.feeds.web = HttpWebClient(outside)
+    body = {"url": "http://kiln.example/feed"}
+    preview = await env.app.call("preview_feed", ANN, body, channel_id=TEXT)
+    assert preview["problem"] == "https_required"
+
+
 async def test_the_operators_switch_stops_all_requests(env: FeedEnv) -> None:
     feed_id = await env.add()
     env.app.leader.feeds.web = None

@@ -14,6 +14,7 @@ from hearth.core.messages.previews.ports import (
     FetchBlockedError,
     FetchCertificateError,
     FetchError,
+    FetchHttpsRequiredError,
     FetchStatusError,
     WebResponse,
 )
@@ -117,6 +118,8 @@ async def _request(runtime: Runtime, feed: Feed, url: str) -> Download | None:
         raise FeedError("blocked") from None
     except FetchCertificateError:
         raise FeedError("certificate") from None
+    except FetchHttpsRequiredError:
+        raise FeedError("https_required") from None
     except FetchError:
         raise FeedError("unreachable") from None
     await _obey_limits(runtime, response.url, 200, response.headers)

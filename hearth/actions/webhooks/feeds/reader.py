@@ -25,7 +25,7 @@ HOME_PAGE_TIMEOUT_S = 5.0
 """A feed works without its site's home page, so a preview doesn't wait long for that."""
 
 _ABSENT = ("no_feed", "not_found")
-_INCONCLUSIVE = ("busy", "unreachable", "disabled")
+_INCONCLUSIVE = ("busy", "unreachable", "https_required", "disabled")
 
 Reading = tuple[Feed, FeedDocument | None]
 """A feed with what its next request needs, and its content unless that is unchanged."""

@@ -19,6 +19,10 @@ class FetchCertificateError(FetchError):
     """The server's TLS certificate is invalid."""
 
 
+class FetchHttpsRequiredError(FetchError):
+    """An http:// URL had to be fetched with HTTPS because of the proxy, and that has failed."""
+
+
 class FetchStatusError(FetchError):
     """The server responded with a status other than 200."""
 

@@ -21,7 +21,7 @@ FeedProblem = Literal[
     "disabled", "invalid_url", "blocked", "unreachable", "certificate", "forbidden", "not_found",
     "gone", "busy", "server_error", "no_feed", "too_large", "too_complex", "url_lost",
     "tag_required", "rejected", "malformed", "duplicate", "no_entries", "too_slow", "delayed",
-    "playlist_full", "playlist_personal", "youtube_unavailable", "github_webhook",
+    "playlist_full", "playlist_personal", "youtube_unavailable", "github_webhook", "https_required",
 ]  # fmt: skip
 """Why a check has failed. Clients translate these, because details could reveal the URL."""
 

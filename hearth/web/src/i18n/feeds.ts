@@ -55,6 +55,8 @@ export const feeds = texts("feeds", {
     blocked: "This server isn't allowed to connect to that address.",
     unreachable: "The site doesn't respond.",
     certificate: "The site's certificate is invalid.",
+    https_required:
+      "This server requires HTTPS, and can't reach the site that way. If the site has no HTTPS, ask the server's operator to allow it.",
     forbidden: "The site denies access to the feed.",
     not_found: "The site has nothing at this address.",
     gone: "The site has removed this feed, so it's no longer checked.",

@@ -348,7 +348,7 @@ export type FeedObject = { id: string; channel_id: string; name: string; avatar:
 
 export type FeedPatch = { name?: string; channel_id?: string | number; role_id?: string | number | null; tag_id?: string | number | null; url?: string; is_public?: boolean | null };
 
-export type FeedPreviewObject = { problem: "disabled" | "invalid_url" | "blocked" | "unreachable" | "certificate" | "forbidden" | "not_found" | "gone" | "busy" | "server_error" | "no_feed" | "too_large" | "too_complex" | "url_lost" | "tag_required" | "rejected" | "malformed" | "duplicate" | "no_entries" | "too_slow" | "delayed" | "playlist_full" | "playlist_personal" | "youtube_unavailable" | "github_webhook" | null; name: string | null; entry: FeedEntryObject | null; channel_ids: Array<string>; may_be_secret: boolean; is_site_feed: boolean; retry_after: number | null; suggested_url: string | null };
+export type FeedPreviewObject = { problem: "disabled" | "invalid_url" | "blocked" | "unreachable" | "certificate" | "forbidden" | "not_found" | "gone" | "busy" | "server_error" | "no_feed" | "too_large" | "too_complex" | "url_lost" | "tag_required" | "rejected" | "malformed" | "duplicate" | "no_entries" | "too_slow" | "delayed" | "playlist_full" | "playlist_personal" | "youtube_unavailable" | "github_webhook" | "https_required" | null; name: string | null; entry: FeedEntryObject | null; channel_ids: Array<string>; may_be_secret: boolean; is_site_feed: boolean; retry_after: number | null; suggested_url: string | null };
 
 export type FieldAnswerForm = { response?: boolean | number | string | null };
 

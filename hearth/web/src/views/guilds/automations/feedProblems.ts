@@ -26,6 +26,7 @@ const REMEDIES: Record<Problem, keyof typeof text.remedies | null> = {
   busy: "fewer",
   duplicate: "remove",
   invalid_url: null,
+  https_required: null,
   too_slow: null,
   tag_required: null,
   playlist_full: null,
