@@ -331,7 +331,7 @@ async def _run_sweeps(scope: GuildScope, sweeps: list[BanSweep]) -> None:
     ]
     authors = AuthorSweeps(periods)
     channel_ids = await channels_active_since(scope, authors.oldest)
-    async for channel_id in authors.iter_channels(scope.runtime, channel_ids):
+    async for channel_id in authors.iter_channels(scope, channel_ids):
         await authors.run(scope, channel_id, action_of)
     await sweep_page_edits(scope, periods, action_of)
     titles = [ThreadSweep(s.user_id, s.oldest, s.newest, s.action_id) for s in sweeps]

@@ -84,7 +84,11 @@ async def write_guild_export(
     On OSError, `StorageError` or `ApiError`, no partial file is left behind.
     """
     async with ZipWriter(path, reserve_bytes=file_reserve_bytes(runtime.settings)) as archive:
-        await _ExportWriter(runtime, guild_id, archive, progress).write()
+        runtime.exports.scanned_guild_ids.append(guild_id)
+        try:
+            await _ExportWriter(runtime, guild_id, archive, progress).write()
+        finally:
+            runtime.exports.scanned_guild_ids.remove(guild_id)
 
 
 def _pretty_json(value: object) -> bytes:

@@ -16,6 +16,7 @@ from hearth.actions.messages.consumers.unread import catch_up_fully
 from hearth.actions.messages.delete import delete_messages, remember_erasures
 from hearth.actions.messages.files.attachments import delete_files
 from hearth.actions.messages.lost import delete_if_lost, record_missed_sweeps
+from hearth.actions.messages.moves.lookup import iter_moved
 from hearth.actions.messages.pages.erasure import sweep_page_edits
 from hearth.actions.messages.render import decode_messages, preload_messages
 from hearth.actions.messages.undo import UndoActionResolver, begin_deletion, retain_for_undo
@@ -150,10 +151,12 @@ async def _run_deletion(scope: GuildScope, deletion: BulkDeletion) -> int:
         action_id=deletion.action_id,
     )
     sweeps = AuthorSweeps([sweep])
-    async for channel_id in sweeps.iter_channels(scope.runtime, selection.channel_ids):
-        async with audited(channel_id) as audit:
-            total += await sweeps.run(scope, channel_id, action_of, audit)
-    await sweep_page_edits(scope, [sweep], action_of, {*selection.channel_ids})
+    allowed_ids = {*selection.channel_ids}
+    async for channel_id in sweeps.iter_channels(scope, selection.channel_ids):
+        if channel_id in allowed_ids:
+            async with audited(channel_id) as audit:
+                total += await sweeps.run(scope, channel_id, action_of, audit)
+    await sweep_page_edits(scope, [sweep], action_of, allowed_ids)
     return total
 
 
@@ -219,15 +222,21 @@ class AuthorSweeps:
         self.oldest = min(sweep.oldest for sweep in sweeps)
 
     async def iter_channels(
-        self, runtime: Runtime, channel_ids: Sequence[int]
+        self, scope: GuildScope, channel_ids: Sequence[int]
     ) -> AsyncIterator[int]:
-        """Yield the channels with messages that are new enough, or with gaps that may hide some."""
-        log = runtime.log
+        """Yield the channels with messages that are new enough, or with gaps that may hide some.
+
+        Then yield any channel of the guild that a matching message has moved to meanwhile.
+        """
+        runtime, log = scope.runtime, scope.runtime.log
         await log.load_heads(channel_ids)
         for channel_id in channel_ids:
             await runtime.load.yield_if_due(low_priority=False)
             await log.load_heads([channel_id])  # A cluster's cache may have dropped it since.
             if (log.last_id(channel_id) or 0) >= self.oldest or log.gaps(channel_id):
+                yield channel_id
+        async for moved in iter_moved(runtime, guild_id=scope.guild.id, oldest=self.oldest):
+            for channel_id in {message.channel_id for message in filter(self._matches, moved)}:
                 yield channel_id
 
     async def run(

@@ -16,7 +16,7 @@ from hearth.actions.messages.consumers.journal import iter_messages, message_key
 from hearth.actions.messages.copies import copy_files, with_content_of
 from hearth.actions.messages.files.attachments import delete_files
 from hearth.actions.messages.lost import delete_if_lost
-from hearth.actions.messages.moves.lookup import find_moved_message
+from hearth.actions.messages.moves.lookup import find_message, find_moved_message
 from hearth.actions.messages.pages.index import index_new_pages, sync_entry
 from hearth.actions.messages.render import (
     decode_messages,
@@ -65,7 +65,10 @@ async def follow_journal(runtime: Runtime, rows: list[JournalRow]) -> None:
     """Record new copies and pages, and update those of changed messages. Raises `StorageError`."""
     keys = [*message_keys(rows, {EntryKind.UPDATE, EntryKind.DELETE, EntryKind.RESTORE})]
     changed = {id for _, id in keys}
-    reports = await runtime.metadata.list_open_reports_in({channel_id for channel_id, _ in keys})
+    channel_ids = {channel_id for channel_id, _ in keys}
+    for location in (await runtime.metadata.get_message_locations(changed)).values():
+        channel_ids.update(location.former_channel_ids)
+    reports = await runtime.metadata.list_open_reports_in(channel_ids)
     quoting = [each for each in reports if any(quote.id in changed for quote in each.context)]
     await trim_reports(runtime, quoting)
     try:
@@ -87,7 +90,7 @@ async def trim_reports(runtime: Runtime, reports: Iterable[Report]) -> None:
         channel_id = report.channel_id or 0
         current: dict[int, Message | None] = {}
         for quote in report.bystander_quotes if report.state == OPEN else ():
-            message = await try_fetch_message(runtime, channel_id, quote.id)
+            message = await find_message(runtime, channel_id, quote.id)
             if message or not runtime.log.is_lost(channel_id, quote.id):
                 current[quote.id] = message
         if redact_bystanders(report, current) != report:

@@ -92,6 +92,7 @@ async def save_message(
         channel_id=channel_id,
         saved_at_ms=runtime.wall_ms(),
     )
+    saved = replace(saved, channel_id=channel_id)  # The message may have moved.
     if body.due_at is not UNSET:
         saved = replace(saved, due_at_ms=body.due_at_ms, told=False, pushed=True)
     # This call rejects channels that the caller cannot read.
@@ -115,8 +116,10 @@ async def save_message(
 async def delete_saved_message(scope: HumanScope, channel_id: int, message_id: int) -> None:
     """Remove a saved message and its reminder."""
     caller_id = scope.caller.user_id
+    has_moved = bool(await scope.runtime.metadata.get_message_locations([message_id]))
     for saved_message in await scope.runtime.metadata.saved_messages(caller_id):
-        if saved_message.message_id == message_id and saved_message.channel_id == channel_id:
+        is_in_channel = has_moved or saved_message.channel_id == channel_id
+        if saved_message.message_id == message_id and is_in_channel:
             events = [SavedMessageDelete(caller_id, channel_id, message_id)]
             await scope.runtime.commit(scope.aggregate, delete=[saved_message], events=events)
             return
@@ -171,8 +174,10 @@ async def _serialize_saved(
 ) -> list[SavedMessageObject]:
     """Return saved messages in JSON. Messages that the user cannot read have no text."""
     ids_by_channel: dict[int, list[int]] = {}
+    locations = await runtime.metadata.get_message_locations([each.message_id for each in saved])
     for saved_message in saved:
-        ids_by_channel.setdefault(saved_message.channel_id, []).append(saved_message.message_id)
+        channel_id = locations.get(saved_message.message_id, saved_message).channel_id
+        ids_by_channel.setdefault(channel_id, []).append(saved_message.message_id)
     result: dict[int, SavedMessageSummary] = {}
     guild_ids: dict[int, int | None] = {}
     for channel_id, message_ids in ids_by_channel.items():
@@ -184,14 +189,14 @@ async def _serialize_saved(
                 raise
             continue  # The channel is gone, or the user cannot read it anymore.
         result |= {summary.id: summary for summary in summaries}
-    return [
-        saved_message_object(
-            saved_message,
-            guild_ids[saved_message.channel_id],
-            result.get(saved_message.message_id),
-        )
-        for saved_message in saved
-    ]
+    objects: list[SavedMessageObject] = []
+    for saved_message in saved:
+        summary = result.get(saved_message.message_id)
+        channel_id = locations.get(saved_message.message_id, saved_message).channel_id
+        # Only its readers learn where a message has moved.
+        shown = replace(saved_message, channel_id=channel_id) if summary else saved_message
+        objects.append(saved_message_object(shown, guild_ids[channel_id], summary))
+    return objects
 
 
 # Reminders

@@ -4,6 +4,7 @@ from msgspec import Struct
 
 from hearth.actions.messages.authored import iter_authored
 from hearth.actions.messages.bulk_delete import PAGE_SIZE, delete_with_undo
+from hearth.actions.messages.moves.lookup import iter_moved
 from hearth.actions.messages.orphans import delete_orphans, find_orphan_aggregate
 from hearth.actions.messages.pages.erasure import purge_page_edits
 from hearth.actions.messages.render import decode_messages
@@ -41,6 +42,11 @@ async def purge_users(runtime: Runtime, user_ids: list[int]) -> None:
         for channel_id, messages in pages:
             form = PurgeForm(user_ids, [message.id for message in messages])
             await _request_deletion(runtime, channel_id, form)
+    async for moved in iter_moved(runtime):
+        for message in moved:
+            if message.author_id in user_ids:
+                form = PurgeForm(user_ids, [message.id])
+                await _request_deletion(runtime, message.channel_id, form)
     for guild_id in await metadata.guilds_with_threads_by(user_ids):
         await purge_threads(runtime, guild_id, user_ids)
     for user_id in user_ids:

@@ -186,6 +186,8 @@ async def _is_own_unanswered_post(scope: ChannelScope) -> bool:
         and not post.locked
         and scope.snapshot.channels[post.parent_id or 0].type in FORUM_TYPES
         and not await runtime.metadata.has_retained_replies(post.id, scope.caller.user_id)
+        # Replies that were moved here can be older than the first message.
+        and not await runtime.log.page(post.id, 1, before=post.id)
         and runtime.log.last_id(post.id) in (None, post.id)
         and not runtime.log.gaps(post.id)
     )

@@ -45,6 +45,7 @@ MoveObstacle = Literal[
     "author_access",
     "longer_retention",
     "opens_post",
+    "exporting",
 ]
 
 
@@ -149,6 +150,17 @@ def import_location(message: Message, former_ids: Sequence[int]) -> MessageLocat
 def get_root(snapshot: Snapshot, channel: Channel) -> Channel:
     """Return a channel, or a thread's parent."""
     return snapshot.channels[channel.parent_id or 0] if channel.is_thread else channel
+
+
+def lifts_age_restriction(snapshot: Snapshot, *, source: Channel, target: Channel) -> bool:
+    """Return whether only `source` is age-restricted."""
+    return bool(get_root(snapshot, source).nsfw and not get_root(snapshot, target).nsfw)
+
+
+def widens_audience(snapshot: Snapshot, *, source: Channel, target: Channel) -> bool:
+    """Return whether permissions or the age gate keep somebody out of `source` alone."""
+    is_lifted = lifts_age_restriction(snapshot, source=source, target=target)
+    return is_lifted or adds_readers(snapshot, source=source, target=target)
 
 
 def adds_readers(snapshot: Snapshot, *, source: Channel, target: Channel) -> bool:

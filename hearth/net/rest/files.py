@@ -9,6 +9,7 @@ from urllib.parse import quote
 from aiohttp import web
 
 from hearth.actions.messages.files.assets import find_asset
+from hearth.actions.messages.files.attachments import was_in_channel
 from hearth.core.community.widget_avatars import resolve_widget_avatar
 from hearth.core.errors import ROUTE_NOT_FOUND, ApiError
 from hearth.core.ids import MAX_ID
@@ -191,7 +192,7 @@ class FileRoutes:
         file = await runtime.metadata.file(id)
         if file is None or file.reader_id == UNCONFIRMED_READER:
             file = await runtime.metadata.get_report_file(id)
-        if file is None or file.channel_id != channel_id:
+        if file is None or not await was_in_channel(runtime, file, channel_id):
             raise ApiError(ROUTE_NOT_FOUND)
         # The signature counts, not the current name: an edit may have renamed the file.
         signed_path = f"attachments/{channel_id}/{id}/{quote(request.path.rpartition('/')[2])}"

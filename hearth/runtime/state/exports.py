@@ -17,6 +17,8 @@ class ExportState:
         self._writers = FairQueue(2, per_person=1, per_community=1)
         self.progress: dict[int, ExportProgress] = {}
         """Progress of the running guild exports, by their IDs."""
+        self.scanned_guild_ids: list[int] = []
+        """The guilds that an export reads now. It would miss or repeat a message that moved."""
         self.console_ids: dict[int, int] = {}
         """The ID of the console's last export, by guild. A restart deletes these files."""
 

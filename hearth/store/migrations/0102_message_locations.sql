@@ -6,4 +6,3 @@ CREATE TABLE message_locations (
 ) STRICT;
 
 CREATE INDEX message_locations_channel ON message_locations (channel_id);
-CREATE INDEX saved_messages_message ON saved_messages (message_id);

@@ -423,7 +423,17 @@ async def visible_file(scope: Scope, url: str) -> StoredFile | None:
 async def find_linked_file(runtime: Runtime, link: FileLink) -> StoredFile | None:
     """Return the file that a link names, without checking access."""
     file = await runtime.metadata.file(link.id)
-    return file if file is not None and file.channel_id == link.channel_id else None
+    return file if file and await was_in_channel(runtime, file, link.channel_id) else None
+
+
+async def was_in_channel(runtime: Runtime, file: StoredFile, channel_id: int) -> bool:
+    """Return whether a file is in a channel, or has moved from there with its message."""
+    if file.channel_id == channel_id:
+        return True
+    if file.message_id is None:
+        return False
+    locations = await runtime.metadata.get_message_locations([file.message_id])
+    return any(channel_id in location.channel_ids for location in locations.values())
 
 
 async def _refresh_url(scope: UserScope, url: str) -> str | None:

@@ -1,5 +1,7 @@
 """Follows old links and replies to messages that have moved."""
 
+from collections.abc import AsyncIterator
+
 from hearth.actions.messages.render import (
     decode_messages,
     fetch_messages,
@@ -14,6 +16,8 @@ from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildScope, MessageScope
+
+PAGE_SIZE = 100
 
 
 async def find_message(runtime: Runtime, channel_id: int, message_id: int) -> Message | None:
@@ -31,6 +35,22 @@ async def find_moved_message(runtime: Runtime, message_id: int) -> Message | Non
 async def _fetch(runtime: Runtime, location: MessageLocation) -> Message | None:
     records = await runtime.log.fetch([(id, location.id) for id in location.channel_ids])
     return next(iter(decode_messages(records)), None)
+
+
+async def iter_moved(
+    runtime: Runtime, *, guild_id: int | None = None, oldest: int = 0
+) -> AsyncIterator[list[Message]]:
+    """Yield the messages with a stored location and an ID from `oldest` on, in batches.
+
+    A sweep through channels ends with these, because one may have moved behind it.
+    """
+    after = oldest - 1
+    while locations := await runtime.metadata.list_message_locations(
+        after=after, limit=PAGE_SIZE, guild_id=guild_id
+    ):
+        keys = [(channel_id, row.id) for row in locations for channel_id in row.channel_ids]
+        yield decode_messages(await runtime.log.fetch(keys))
+        after = locations[-1].id
 
 
 async def enter_channel(scope: GuildScope, channel_id: int) -> MessageScope:

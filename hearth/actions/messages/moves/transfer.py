@@ -1,7 +1,7 @@
 """Takes messages from one channel of the log to another, with their marks and pins.
 
 A message keeps its ID, and one transaction adds and deletes it. So it is always in exactly one
-channel, and whatever goes by its age or its ID needs to know nothing about moves.
+channel.
 """
 
 import asyncio
@@ -9,15 +9,16 @@ from collections.abc import Sequence
 from contextlib import suppress
 
 from hearth.actions.messages.files.attachments import attachment_rows
-from hearth.actions.messages.polls.create import schedule_poll_end
 from hearth.actions.messages.render import decode_messages
 from hearth.actions.messages.undo import load_retained_marks, mark_entries, undo_lock
 from hearth.core.batches import batched
+from hearth.core.commits import Entity
 from hearth.core.errors import MESSAGES_CHANGING, ApiError
 from hearth.core.events.base import Event
 from hearth.core.messages.events import ChannelPinsUpdate, MessageDeleteBulk, MessagesRestore
 from hearth.core.messages.log import EntryKind, EntryNotFoundError, LogEntry, MessageMarks
 from hearth.core.messages.moves import MAX_MOVED_MARKS, MessageLocation, relocate
+from hearth.core.messages.polls.models import OpenPoll
 from hearth.core.messages.record import encode_record
 from hearth.runtime.scopes import GuildScope
 
@@ -29,11 +30,14 @@ MAX_ATTEMPTS = 10
 
 
 class Transfer:
-    """Brings messages into a channel of the scope's guild. Archived threads must be loaded."""
+    """Brings messages into a channel of the scope's guild. Archived threads must be loaded.
 
-    def __init__(self, scope: GuildScope, *, target_id: int, is_widening: bool) -> None:
+    Text that was written from `private_since_ms` on had fewer readers than the target has.
+    """
+
+    def __init__(self, scope: GuildScope, *, target_id: int, private_since_ms: int | None) -> None:
         self._scope, self._runtime = scope, scope.runtime
-        self._target_id, self._is_widening = target_id, is_widening
+        self._target_id, self._private_since_ms = target_id, private_since_ms
 
     # On a crash: an outbox entry repeats the step.
     async def run(self, locations: Sequence[MessageLocation]) -> list[int]:
@@ -91,7 +95,9 @@ class Transfer:
             mark_count = sum(tally.count for tally in marks.tallies)
             if entries and len(entries) + mark_count > MAX_MOVED_MARKS:
                 return entries, [id for id in ids if id >= message.id]
-            moved = relocate(message, self._target_id, is_widening=self._is_widening)
+            since_ms = self._private_since_ms
+            is_widening = since_ms is not None and (message.edited_at_ms or 0) >= since_ms
+            moved = relocate(message, self._target_id, is_widening=is_widening)
             key = self._target_id, message.id
             entries.append(LogEntry(EntryKind.RESTORE, *key, encode_record(moved)))
             users = await load_retained_marks(self._runtime, message, marks)
@@ -125,19 +131,17 @@ class Transfer:
         arrived_ids = [message.id for message in messages]
         if not messages:
             return arrived_ids
-        files = [
-            row
-            for message in messages
-            for row in attachment_rows(
-                message.id, target_id, message.author_id, message.attachments
-            )
-        ]
-        if files:
-            await runtime.write(files)
+        rows: list[Entity] = []
         for message in messages:
-            if message.poll is not None and message.poll.counts is None:
-                await schedule_poll_end(runtime, message, message.poll.ends_at_ms)
-        await runtime.metadata.move_saved_messages(arrived_ids, target_id)
+            rows += attachment_rows(message.id, target_id, message.author_id, message.attachments)
+            if (poll := message.poll) and poll.counts is None:
+                rows.append(
+                    OpenPoll(
+                        message_id=message.id, channel_id=target_id, ends_at_ms=poll.ends_at_ms
+                    )
+                )
+        if rows:
+            await runtime.write(rows)
         events: list[Event] = [MessagesRestore(target_id, tuple(arrived_ids))]
         if any(runtime.log.is_pinned(target_id, id) for id in arrived_ids):
             events.append(ChannelPinsUpdate(target_id))

@@ -16,7 +16,7 @@ from hearth.core.messages.moves import (
     MoveWarning,
     adds_readers,
     find_obstacle,
-    get_root,
+    lifts_age_restriction,
 )
 from hearth.core.messages.pins import MAX_CHANNEL_PINS
 from hearth.core.permissions import P
@@ -87,7 +87,7 @@ async def list_warnings(scope: MessageScope, target: Channel) -> list[MoveWarnin
     snapshot, source, warnings = scope.snapshot, scope.channel, list[MoveWarning]()
     if adds_readers(snapshot, source=source, target=target):
         warnings.append("readers")
-    if get_root(snapshot, source).nsfw and not get_root(snapshot, target).nsfw:
+    if lifts_age_restriction(snapshot, source=source, target=target):
         warnings.append("age_restriction")
     is_published = scope.runtime.settings.public_archive and public_channel(snapshot, target)
     if is_published and not public_channel(snapshot, source):

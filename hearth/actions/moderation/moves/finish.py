@@ -16,6 +16,7 @@ from hearth.actions.messages.system_messages import find_by_step_nonce, step_non
 from hearth.actions.threads.answers import StalePosts
 from hearth.actions.threads.purge import ThreadSweep, remove_thread
 from hearth.core.errors import UNAUTHORIZED, ApiError
+from hearth.core.ids import created_ms
 from hearth.core.messages.events import MessageCreate
 from hearth.core.messages.log import EntryExistsError, EntryKind, LogEntry
 from hearth.core.messages.models import Message, MessageReference, MessageType
@@ -64,7 +65,10 @@ async def finish_move(scope: GuildScope, body: PendingMove) -> None:
     scope.authorize()
     if scope.snapshot.channel(target_id) is None:
         return  # The messages stay, and their former locations still find them.
-    transfer = Transfer(scope, target_id=target_id, is_widening=body.is_widening)
+    # An undo returns messages to readers who have seen all but the later edits.
+    since_ms = created_ms(body.action_id) if body.is_undo else 0
+    private_since_ms = since_ms if body.is_widening else None
+    transfer = Transfer(scope, target_id=target_id, private_since_ms=private_since_ms)
     arrived_ids = await transfer.run(due)
     if body.is_undo:
         await _remove_traces(scope, body)

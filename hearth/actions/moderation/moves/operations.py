@@ -69,6 +69,8 @@ async def move_messages(scope: MessageScope, body: MoveForm) -> MoveObject:
     A 409 lists the `warnings` that `accepted_warnings` lacks.
     """
     runtime, source = scope.runtime, scope.channel
+    if scope.guild.id in runtime.exports.scanned_guild_ids:
+        raise refusal("exporting")
     target_scope = await _enter_target(scope, body)
     scope.authorize()  # The snapshot may have gained an archived thread.
     messages = await _load_messages(scope, body)

@@ -6,6 +6,8 @@ from hearth.actions.messages.render import decode_messages
 from hearth.actions.moderation.moves.finish import PendingMove, move_steps
 from hearth.actions.moderation.moves.plan import MovePlan, plan_move
 from hearth.actions.moderation.undo.step import UndoStep
+from hearth.core.guilds.channels import Channel
+from hearth.core.messages.moves import widens_audience
 from hearth.core.moderation.undo.forms import EffectStatus
 from hearth.core.moderation.undo.models import MessagesMoved
 from hearth.core.permissions import P
@@ -40,6 +42,14 @@ def _exists(step: UndoStep, channel_id: int) -> bool:
     return not channel.is_thread or step.draft.channels.get(channel.parent_id or 0) is not None
 
 
+def _widens(step: UndoStep, *, source: Channel, target: Channel) -> bool:
+    snapshot = step.scope.snapshot
+    root_ids = {each.parent_id if each.is_thread else each.id for each in (source, target)}
+    if not root_ids <= snapshot.channels.keys():
+        return True  # The same undo restores a channel.
+    return widens_audience(snapshot, source=source, target=target)
+
+
 async def _list_in_target(step: UndoStep, effect: MessagesMoved) -> list[int]:
     """Return the messages that are in the target once the draft's later moves are undone."""
     stored = await step.scope.runtime.metadata.get_message_locations(effect.message_ids)
@@ -69,6 +79,10 @@ async def plan_move_back(step: UndoStep, effect: MessagesMoved) -> tuple[MovePla
         await runtime.archived_threads.load(scope.aggregate, source.id)
         plan.reopen(scope, reverted)
     pending = PendingMove(
-        move=effect, action_id=step.action.id, user_id=scope.caller.user_id, is_undo=True
+        move=effect,
+        action_id=step.action.id,
+        user_id=scope.caller.user_id,
+        is_widening=_widens(step, source=target, target=source),
+        is_undo=True,
     )
     return plan, move_steps(scope, pending)

@@ -132,13 +132,11 @@ class AttachmentQueries(BaseQueries):
         requested = list(message_ids)
 
         def read(connection: SqlConnection) -> list[StoredFile]:
-            files: list[StoredFile] = []
-            for message_id in requested:
-                clause = "WHERE message_id = ? ORDER BY id"
-                files += ATTACHMENTS.few(connection, clause, (message_id,))
-            return files
+            condition, parameter = connection.in_condition("message_id", requested)
+            return ATTACHMENTS.few(connection, f"WHERE {condition}", (parameter,))
 
-        return await self._database.read(read)
+        files = await self._database.read(read) if requested else []
+        return sorted(files, key=lambda file: (file.message_id or 0, file.id))
 
     async def unclaimed_files(
         self, before: int, limit: int, partitions: PartitionFilter = None

@@ -13,7 +13,7 @@ MESSAGE_LOCATIONS = Table(
 
 
 class MoveQueries(BaseQueries):
-    """Finds moved messages, and updates the rows that point to them."""
+    """Finds moved messages."""
 
     async def get_message_locations(self, ids: Collection[int]) -> dict[int, MessageLocation]:
         """Return the stored locations of these messages, by ID."""
@@ -24,12 +24,13 @@ class MoveQueries(BaseQueries):
 
         return {row.id: row for row in await self._database.read(read)} if ids else {}
 
-    async def move_saved_messages(self, ids: Collection[int], channel_id: int) -> None:
-        """Point all users' bookmarks and reminders of these messages at a channel."""
-
-        def update(connection: SqlConnection) -> None:
-            inside, values = connection.in_condition("message_id", ids)
-            sql = f"UPDATE saved_messages SET channel_id = ? WHERE {inside}"  # noqa: S608
-            connection.execute(sql, [channel_id, values])
-
-        await self._database.write(update)
+    async def list_message_locations(
+        self, *, after: int, limit: int, guild_id: int | None
+    ) -> list[MessageLocation]:
+        """Return a page of the locations in a guild or on the whole server, by ID."""
+        where, values = "id > ?", [after]
+        if guild_id is not None:
+            where += " AND (SELECT c.guild_id FROM channels c WHERE c.id = channel_id) = ?"
+            values.append(guild_id)
+        clause = f"WHERE {where} ORDER BY id LIMIT ?"
+        return await self._few(MESSAGE_LOCATIONS, clause, *values, limit)

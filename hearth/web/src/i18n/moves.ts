@@ -34,6 +34,7 @@ export const moves = texts("moves", {
       "{name} can't read {place}, and could no longer edit or delete their messages. Give them access first, or choose another place.",
     longer_retention: "{place} keeps messages longer than their authors were told here. Choose another place.",
     opens_post: "The first message already opens a post, so it can't start another one. Choose an existing post.",
+    exporting: "This community is being exported. Move the messages when that's finished.",
   },
   view: "View in {place}",
 });
