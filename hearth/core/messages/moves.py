@@ -1,6 +1,6 @@
 """Moving messages: the stored location, the request, and the rules that need no I/O."""
 
-from collections.abc import Container, Iterable, Sequence
+from collections.abc import Container, Sequence
 from typing import Annotated, Literal
 
 from msgspec import Meta, Struct
@@ -21,7 +21,6 @@ from hearth.core.messages.models import (
     MessageType,
 )
 from hearth.core.serialization import Form, Snowflake
-from hearth.core.validation import FormProblem
 
 MAX_MOVED_MESSAGES = 1000
 """Maximum length of a thread that moves as a whole."""
@@ -46,6 +45,7 @@ MoveObstacle = Literal[
     "longer_retention",
     "opens_post",
     "exporting",
+    "wider_forum",
 ]
 
 
@@ -71,7 +71,10 @@ class MessageLocation(Struct, frozen=True, gc=False, kw_only=True):
 
 
 class MoveForm(Form, kw_only=True):
-    """Request body for move_messages. Without `messages`, a whole thread moves and is closed."""
+    """Request body for move_messages. Without `messages`, a whole thread moves and is closed.
+
+    A post whose `channel_id` is another forum moves there itself, and stays open.
+    """
 
     channel_id: Snowflake
     messages: Annotated[list[Snowflake], Meta(min_length=1, max_length=100)] | None = None
@@ -79,11 +82,6 @@ class MoveForm(Form, kw_only=True):
     """The title of a new thread or post in `channel_id`, which then takes the messages."""
     applied_tags: Annotated[list[Snowflake], Meta(max_length=5)] | None = None
     accepted_warnings: Annotated[list[MoveWarning], Meta(max_length=4)] | None = None
-
-    def problems(self) -> Iterable[FormProblem]:
-        """Check that tags come with a new post."""
-        if self.applied_tags and self.name is None:
-            yield ("name",), "BASE_TYPE_REQUIRED", "This field is required"
 
 
 class MoveObject(Struct, gc=False, kw_only=True):

@@ -201,3 +201,11 @@ async def test_visitors_share_one_turn_and_have_a_rate_limit(app, site, monkeypa
     assert [await get_status("a") for _ in range(limit + 1)] == [200] * limit + [429]
     assert await get_status("b") == await get_status("a", f"/archive/{site.id}") == 200
     assert len(requesters) == 1
+
+
+async def test_the_old_address_leads_to_a_post_in_another_forum(app, site):
+    post = await site.post()
+    archive = routes.ArchiveRoutes(app.entry, 1)
+    request = SimpleNamespace(path=f"/archive/{HIDDEN}/{post}", query={}, headers={})
+    location = (await archive.respond(request, "reader")).headers["Location"]
+    assert location == f"/archive/{site.id}/{post}"

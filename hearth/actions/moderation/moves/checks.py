@@ -5,13 +5,14 @@ from collections.abc import Sequence
 
 from hearth.actions.moderation.retention.exemptions import is_importing
 from hearth.core.community.archive.rules import public_channel
-from hearth.core.errors import MAX_PINS, MESSAGE_NOT_MOVABLE, ApiError
+from hearth.core.errors import MAX_PINS, MESSAGE_NOT_MOVABLE, MOVE_NOT_CONFIRMED, ApiError
 from hearth.core.guilds.channels import Channel
 from hearth.core.imports.bridge.audience import bridged_root
 from hearth.core.imports.bridge.models import INBOUND
 from hearth.core.messages.models import Message
 from hearth.core.messages.moves import (
     MAX_MOVED_MARKS,
+    MoveForm,
     MoveObstacle,
     MoveWarning,
     adds_readers,
@@ -55,9 +56,7 @@ async def require_movable(
             message.channel_id, message.id, message.id
         ):
             raise refusal("synced", message)
-    for message in {each.author_id: each for each in messages}.values():
-        if not _keeps_access(target, message.author_id):
-            raise refusal("author_access", message)
+    require_author_access(target, messages)
 
     ids = [message.id for message in messages]
     marks = await runtime.log.load_marks(source.channel.id, ids, 0, cold=True)
@@ -72,6 +71,13 @@ async def require_movable(
             raise ApiError(MAX_PINS)
 
 
+def require_author_access(target: MessageScope, messages: Sequence[Message]) -> None:
+    """Reject a target that one of the authors can't read."""
+    for message in {each.author_id: each for each in messages}.values():
+        if not _keeps_access(target, message.author_id):
+            raise refusal("author_access", message)
+
+
 def _keeps_access(target: MessageScope, author_id: int) -> bool:
     """Return False for a person who could no longer edit or delete their message."""
     snapshot, channel = target.snapshot, target.channel
@@ -80,6 +86,12 @@ def _keeps_access(target: MessageScope, author_id: int) -> bool:
         return True
     can_read = can_read_channel(snapshot, author_id, channel.id)
     return can_read and can_read_history(snapshot, member, channel)
+
+
+def require_accepted(body: MoveForm, warnings: Sequence[MoveWarning]) -> None:
+    """Reject a move whose moderator hasn't seen all its warnings."""
+    if not {*warnings} <= {*(body.accepted_warnings or ())}:
+        raise ApiError(MOVE_NOT_CONFIRMED, {"warnings": warnings})
 
 
 async def list_warnings(scope: MessageScope, target: Channel) -> list[MoveWarning]:

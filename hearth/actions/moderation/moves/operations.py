@@ -18,26 +18,26 @@ from hearth.actions.moderation.moves.checks import (
     TARGET_PERMISSIONS,
     list_warnings,
     refusal,
+    require_accepted,
     require_movable,
 )
 from hearth.actions.moderation.moves.finish import PendingMove, move_steps
-from hearth.actions.moderation.moves.plan import plan_move
+from hearth.actions.moderation.moves.plan import new_move_action, plan_move
+from hearth.actions.moderation.moves.posts import move_post
 from hearth.actions.threads.forum_tags import validate_tags
 from hearth.actions.threads.start import new_thread, plan_thread
 from hearth.core.errors import (
-    MOVE_NOT_CONFIRMED,
     NOT_A_TEXT_CHANNEL,
     UNKNOWN_MESSAGE,
     WRONG_CHANNEL_TYPE,
     ApiError,
     invalid_form,
 )
-from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.channels import FORUM_TYPES, TEXT_CHANNELS, Channel, ChannelType
 from hearth.core.idempotency import Action
 from hearth.core.messages.models import USER_MESSAGE_TYPES, Message
 from hearth.core.messages.moves import MAX_MOVED_MESSAGES, MoveForm, MoveObject, get_root
-from hearth.core.moderation.undo.models import MessagesMoved, ModeratorAction
+from hearth.core.moderation.undo.models import MessagesMoved
 from hearth.core.operations import operation
 from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
@@ -74,6 +74,8 @@ async def move_messages(scope: MessageScope, body: MoveForm) -> MoveObject:
     target_scope = await _enter_target(scope, body)
     scope.authorize()  # The snapshot may have gained an archived thread.
     messages = await _load_messages(scope, body)
+    if _moves_post(scope, target_scope, body):
+        return await move_post(scope, target_scope, body, messages)
     ids = tuple(message.id for message in messages)
     await require_movable(scope, target_scope, messages, is_new=body.name is not None)
     target = target_scope.channel
@@ -81,8 +83,7 @@ async def move_messages(scope: MessageScope, body: MoveForm) -> MoveObject:
         tag_ids = body.applied_tags or []
         target = await _draft_thread(target_scope, body.name, tag_ids, messages[0])
     warnings = await list_warnings(scope, target)
-    if not {*warnings} <= {*(body.accepted_warnings or ())}:
-        raise ApiError(MOVE_NOT_CONFIRMED, {"warnings": warnings})
+    require_accepted(body, warnings)
     runtime.stamps.require_changeable(ids)
     runtime.require_log_space()
 
@@ -94,15 +95,7 @@ async def move_messages(scope: MessageScope, body: MoveForm) -> MoveObject:
         locked_source=body.messages is None and not source.locked,
         solved_source=body.messages is None and _can_answer(scope, target),
     )
-    action = ModeratorAction(
-        id=runtime.make_id(),
-        guild_id=scope.guild.id,
-        user_id=scope.caller.user_id or None,
-        action_type=AuditAction.CHANNEL_UPDATE,
-        target_id=source.id,
-        reason=scope.reason,
-        effects=(move,),
-    )
+    action = new_move_action(scope, move)
     plan = await plan_move(scope, messages, source=source, target_id=target.id, action_id=action.id)
     if move.created_target:
         starter_id = target.id if target.id in ids else 0
@@ -145,13 +138,26 @@ async def _enter_target(scope: MessageScope, body: MoveForm) -> MessageScope:
     if body.name is not None:
         if target.channel.type not in _THREAD_TYPES:
             raise ApiError(WRONG_CHANNEL_TYPE)
+    elif _moves_post(scope, target, body):
+        if target.channel.id == scope.channel.parent_id:
+            text = "The post is already in this forum."
+            raise invalid_form((("channel_id",), "MOVE_SAME_CHANNEL", text))
     elif target.channel.type not in TEXT_CHANNELS:
         raise ApiError(NOT_A_TEXT_CHANNEL)
     elif target.channel.id == scope.channel.id:
         text = "The messages are already in this channel."
         raise invalid_form((("channel_id",), "MOVE_SAME_CHANNEL", text))
+    elif body.applied_tags:
+        raise invalid_form((("name",), "BASE_TYPE_REQUIRED", "This field is required"))
     require_unlocked(target)
     return target
+
+
+def _moves_post(scope: MessageScope, target: MessageScope, body: MoveForm) -> bool:
+    """Return whether a request moves a post itself to a forum."""
+    is_post = get_root(scope.snapshot, scope.channel).type in FORUM_TYPES
+    is_whole = body.messages is None and body.name is None
+    return is_post and is_whole and target.channel.type in FORUM_TYPES
 
 
 async def _load_messages(scope: MessageScope, body: MoveForm) -> list[Message]:

@@ -13,10 +13,11 @@ from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.channels import Channel
 from hearth.core.messages.models import Message, MessageType
 from hearth.core.messages.moves import MessageLocation
+from hearth.core.moderation.undo.models import MessagesMoved, ModeratorAction, PostMoved
 from hearth.core.patch import FieldChange
 from hearth.core.threads.events import ThreadUpdate
 from hearth.runtime.moderation.retention import postpone_expiry
-from hearth.runtime.scopes import AuditDraft, GuildScope
+from hearth.runtime.scopes import AuditDraft, GuildScope, MessageScope
 
 
 class MovePlan(Struct):
@@ -39,6 +40,19 @@ class MovePlan(Struct):
         self.events.append(ThreadUpdate(thread.id, unarchived=thread.archived))
 
 
+def new_move_action(scope: MessageScope, effect: MessagesMoved | PostMoved) -> ModeratorAction:
+    """Return the action that undoes a move out of the scope's channel."""
+    return ModeratorAction(
+        id=scope.runtime.make_id(),
+        guild_id=scope.guild.id,
+        user_id=scope.caller.user_id or None,
+        action_type=AuditAction.CHANNEL_UPDATE,
+        target_id=scope.channel.id,
+        reason=scope.reason,
+        effects=(effect,),
+    )
+
+
 async def plan_move(
     scope: GuildScope,
     messages: Sequence[Message],
@@ -58,8 +72,10 @@ async def plan_move(
     )
     changes = [FieldChange("moved_messages", None, len(ids))]
     audit = AuditDraft(AuditAction.CHANNEL_UPDATE, source.id, changes, channel=source, id=action_id)
-    locations = await _build_locations(scope, messages, source.id, target_id)
-    return MovePlan(store_only=[*locations, *notices], audit=[audit], events=[*events])
+    plan = MovePlan(store_only=[*notices], audit=[audit], events=[*events])
+    if target_id != source.id:  # A post that changes its forum keeps its messages.
+        plan.store_only += await _build_locations(scope, messages, source.id, target_id)
+    return plan
 
 
 async def _build_locations(

@@ -28,6 +28,7 @@ from hearth.core.moderation.undo.models import (
     ModeratorAction,
     ObjectDeleted,
     OverwriteChanged,
+    PostMoved,
     RoleCreated,
     RoleDeleted,
 )
@@ -173,6 +174,8 @@ async def _revert_effect(step: UndoStep, effect: Effect) -> None:
             revert_members.revert_ban(step, effect)
         case MessagesMoved():
             await revert_moves.revert_move(step, effect)
+        case PostMoved():
+            await revert_moves.revert_post_move(step, effect)
 
 
 def _report_messages(step: UndoStep, counts: Mapping[int, int]) -> None:

@@ -1,15 +1,20 @@
 """Reverts a move by moving its messages back as they are now."""
 
+from collections.abc import Sequence
+
 from msgspec.structs import replace
 
 from hearth.actions.messages.render import decode_messages
 from hearth.actions.moderation.moves.finish import PendingMove, move_steps
 from hearth.actions.moderation.moves.plan import MovePlan, plan_move
+from hearth.actions.moderation.moves.posts import plan_post_move, with_forum
 from hearth.actions.moderation.undo.step import UndoStep
 from hearth.core.guilds.channels import Channel
-from hearth.core.messages.moves import widens_audience
+from hearth.core.ids import first_id
+from hearth.core.messages.models import USER_MESSAGE_TYPES, Message
+from hearth.core.messages.moves import MAX_MOVED_MESSAGES, widens_audience
 from hearth.core.moderation.undo.forms import EffectStatus
-from hearth.core.moderation.undo.models import MessagesMoved
+from hearth.core.moderation.undo.models import MessagesMoved, PostMoved
 from hearth.core.permissions import P
 from hearth.runtime.outbox import Step
 
@@ -35,6 +40,37 @@ async def revert_move(step: UndoStep, effect: MessagesMoved) -> None:
     step.report("messages_moved", status, effect.source_id, count=len(effect.message_ids), **fields)
 
 
+async def revert_post_move(step: UndoStep, effect: PostMoved) -> None:
+    """Report whether a post can return to its forum. Later text never reaches more readers."""
+    post, source = step.draft.channel(effect.id), step.draft.channel(effect.source_id)
+    messages = await _load_post(step, effect)
+    status: EffectStatus
+    if not (post and source and _exists(step, post.id) and _exists(step, source.id)):
+        status = "gone"
+    elif post.parent_id != effect.target_id or (
+        _widens(step, source=post, target=source) and _has_later_text(step, messages)
+    ):
+        status = "changed"
+    else:
+        allowed = step.has_permission(P.MANAGE_MESSAGES | P.MANAGE_THREADS, effect.target_id)
+        allowed &= step.has_permission(P.MANAGE_MESSAGES, effect.source_id)
+        status = step.get_status(allowed=allowed)
+    if status == "ready":
+        step.moves.append(effect)
+    fields = step.describe_channel(source)
+    step.report("messages_moved", status, effect.source_id, count=len(messages), **fields)
+
+
+async def _load_post(step: UndoStep, effect: PostMoved) -> list[Message]:
+    page = decode_messages(await step.scope.runtime.log.page(effect.id, MAX_MOVED_MESSAGES))
+    return [message for message in page if message.type in USER_MESSAGE_TYPES]
+
+
+def _has_later_text(step: UndoStep, messages: Sequence[Message]) -> bool:
+    moved_id = step.action.id
+    return any(max(each.id, first_id(each.edited_at_ms or 0)) > moved_id for each in messages)
+
+
 def _exists(step: UndoStep, channel_id: int) -> bool:
     channel = step.draft.channel(channel_id)
     if channel is None or step.draft.deleted.get(channel_id):
@@ -57,8 +93,12 @@ async def _list_in_target(step: UndoStep, effect: MessagesMoved) -> list[int]:
     return [id for id in effect.message_ids if locations.get(id) == effect.target_id]
 
 
-async def plan_move_back(step: UndoStep, effect: MessagesMoved) -> tuple[MovePlan, list[Step]]:
+async def plan_move_back(
+    step: UndoStep, effect: MessagesMoved | PostMoved
+) -> tuple[MovePlan, list[Step]]:
     """Return the changes and the outbox steps that undo an accepted move."""
+    if isinstance(effect, PostMoved):
+        return await _plan_post_back(step, effect), []
     scope, runtime = step.scope, step.scope.runtime
     ids = await _list_in_target(step, effect)
     step.draft.message_channels |= dict.fromkeys(ids, effect.source_id)
@@ -86,3 +126,16 @@ async def plan_move_back(step: UndoStep, effect: MessagesMoved) -> tuple[MovePla
         is_undo=True,
     )
     return plan, move_steps(scope, pending)
+
+
+async def _plan_post_back(step: UndoStep, effect: PostMoved) -> MovePlan:
+    scope, post = step.scope, step.draft.channel(effect.id)
+    assert post is not None
+    await scope.runtime.archived_threads.load(scope.aggregate, post.id)
+    return await plan_post_move(
+        scope,
+        await _load_post(step, effect),
+        before=post,
+        after=with_forum(post, effect.source_id, effect.tag_ids),
+        action_id=scope.runtime.make_id(),
+    )

@@ -14,7 +14,7 @@ from hearth.core.guilds.roles import Role
 from hearth.core.messages.files.assets import Asset
 from hearth.core.moderation.undo.effects import conflict_keys, effect_subject_ids, removal_key
 from hearth.core.moderation.undo.forms import EffectStatus, UndoEffectObject
-from hearth.core.moderation.undo.models import MessagesMoved, ModeratorAction
+from hearth.core.moderation.undo.models import MessagesMoved, ModeratorAction, PostMoved
 from hearth.core.permissions import P, outranks
 from hearth.runtime.scopes import GuildScope
 from hearth.util.batches import paced
@@ -60,7 +60,7 @@ class UndoStep:
         """The memberships that the action ended, by user ID."""
         self.images: Mapping[str, Asset] = {}
         """The images that the action removed, by path."""
-        self.moves: list[MessagesMoved] = []
+        self.moves: list[MessagesMoved | PostMoved] = []
         """The moves to take back if the step is accepted."""
         self.effects: list[UndoEffectObject] = []
         self.is_hidden = False

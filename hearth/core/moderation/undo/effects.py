@@ -24,6 +24,7 @@ from hearth.core.moderation.undo.models import (
     MessagesMoved,
     ObjectDeleted,
     OverwriteChanged,
+    PostMoved,
     RoleCreated,
     RoleDeleted,
     Subject,
@@ -186,6 +187,8 @@ def effect_subject_ids(effect: Effect) -> tuple[int, ...]:
             return (effect.object.id,)
         case MessagesMoved():
             return effect.source_id, effect.target_id
+        case PostMoved():
+            return effect.id, effect.source_id, effect.target_id
         case _:
             return (effect.id,)
 

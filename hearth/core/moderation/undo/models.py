@@ -129,6 +129,15 @@ class MessagesMoved(Struct, frozen=True, tag="messages_moved", kw_only=True):
     """Whether the target became the answer of the merged post."""
 
 
+class PostMoved(Struct, frozen=True, tag="post_moved", kw_only=True):
+    """A post that was moved between two forums. It had `tag_ids` in the first."""
+
+    id: int
+    source_id: int
+    target_id: int
+    tag_ids: tuple[int, ...] = ()
+
+
 Effect = (
     FieldChanged
     | OverwriteChanged
@@ -141,6 +150,7 @@ Effect = (
     | BanChanged
     | ObjectDeleted
     | MessagesMoved
+    | PostMoved
 )
 
 

@@ -193,12 +193,13 @@ class ArchiveRoutes:
         return _redirect_to(f"/login?next={path}" if link is None else link.path)
 
     async def _find_moved_post(self, path: str, ids: Sequence[str]) -> str | None:
-        """Return the new address of a post that was merged into a public one."""
+        """Return the new address of a post that was merged, or moved to another forum."""
         with suppress(ApiError):
-            reference = Reference(*map(_parse_id, ids))
-            link = (await load_links(self._runtime, [reference])).get(reference.key)
-            if link and not link.is_file and link.path != path:
-                return link.path
+            channel_id, post_id = map(_parse_id, ids)
+            references = [Reference(channel_id, post_id), Reference(post_id)]
+            for link in (await load_links(self._runtime, references)).values():
+                if not link.is_file and link.path != path:
+                    return link.path
         return None
 
     async def _refuse(self, request: web.BaseRequest, wait_s: float) -> web.Response:

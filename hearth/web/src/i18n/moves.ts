@@ -9,6 +9,11 @@ export const moves = texts("moves", {
     intro: "All its messages move to the place that you choose. Then it's closed and locked.",
     action: "Merge",
   },
+  post: {
+    title: "Move or merge {name}",
+    intro:
+      "Choose another forum to move this post there. Choose any other place to merge its messages into it, and close the post.",
+  },
   find: "Move to",
   newThread: "Start a new thread",
   name: "Title",
@@ -34,6 +39,7 @@ export const moves = texts("moves", {
       "{name} can't read {place}, and could no longer edit or delete their messages. Give them access first, or choose another place.",
     longer_retention: "{place} keeps messages longer than their authors were told here. Choose another place.",
     opens_post: "The first message already opens a post, so it can't start another one. Choose an existing post.",
+    wider_forum: "More people can read {place}, so the post can't move there. Merge it into one of that forum's posts instead.",
     exporting: "This community is being exported. Move the messages when that's finished.",
   },
   view: "View in {place}",

@@ -37,6 +37,7 @@ export const threads = texts("threads", {
   unpin: "Unpin post",
   fullView: "Open in full view",
   merge: "Merge into…",
+  moveOrMerge: "Move or merge…",
   copyLink: "Copy link",
   transcript: { save: "Save as text", saving: "Collecting the messages…", file: "File: {name}" },
   deleteTitle: "Delete “{name}”?",

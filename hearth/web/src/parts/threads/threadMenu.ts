@@ -73,7 +73,7 @@ export function threadMenu(thread: Channel, at: Spot): MenuItem[] {
     const flags = (thread.flags ?? 0) ^ ChannelFlag.PINNED;
     if (isPost(thread)) managing.push({ text: isPinned(thread) ? text.unpin : text.pin, fold: "phone", icon: "pin", run: () => change(thread, { flags, archived: false }) });
     managing.push({ text: locked ? words.unlock : words.lock, fold: "phone", icon: "lock", run: () => change(thread, { locked: !locked }) });
-    if (may(thread, "MANAGE_MESSAGES")) managing.push({ text: text.merge, fold: "phone", icon: "move", run: () => openDialog({ kind: "move", source: thread }) });
+    if (may(thread, "MANAGE_MESSAGES")) managing.push({ text: isPost(thread) ? text.moveOrMerge : text.merge, fold: "phone", icon: "move", run: () => openDialog({ kind: "move", source: thread }) });
   }
   if (moderates(thread) || (isPost(thread) && thread.owner_id === myId() && !locked && !thread.message_count)) {
     managing.push({ text: words.delete, icon: "trash", bad: true, run: () => askToDelete(thread) });

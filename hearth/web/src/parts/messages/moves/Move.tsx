@@ -56,16 +56,21 @@ export default function Move(props: Props): JSX.Element {
   const [tags, setTags] = createSignal<Id[]>([]);
   const [warnings, setWarnings] = createSignal<MoveWarning[]>([]);
   const mayStartThread = (channel?: Channel) => hasThreads(channel) && may(channel, "CREATE_PUBLIC_THREADS");
-  const isNew = () => isForum(target()) || target()?.id === source.id || (mayStartThread(target()) && wantsThread());
+  const isWholePost = !messages && isForum(channels[source.parent_id ?? ""]);
+  const movesPost = () => isWholePost && isForum(target());
+  const isNew = () =>
+    (isForum(target()) && !isWholePost) || target()?.id === source.id || (mayStartThread(target()) && wantsThread());
   const isReady = () => target() !== undefined && (!isNew() || name().trim() !== "");
   // A post's first message can't open a second post.
-  const opensPost = messages ? messages[0]?.id === source.id : isForum(channels[source.parent_id ?? ""]);
+  const opensPost = messages?.[0]?.id === source.id;
+  const whole = isWholePost ? text.post : text.merge;
 
   function takes(channel: Channel): boolean {
     if (channel.guild_id !== guildId || !hasMessageAccess(channel)) return false;
     if (!may(channel, "MANAGE_MESSAGES") || !may(channel, "SEND_MESSAGES")) return false;
     if (channel.id === source.id) return mayStartThread(channel);
-    return isForum(channel) ? !opensPost : isWritten(channel);
+    if (!isForum(channel)) return isWritten(channel);
+    return isWholePost ? channel.id !== source.parent_id : !opensPost;
   }
 
   let places!: HTMLElement;
@@ -126,15 +131,15 @@ export default function Move(props: Props): JSX.Element {
 
   return (
     <Dialog
-      title={messages ? text.title({ count: messages.length }) : text.merge.title({ name: channelName(source) })}
-      intro={messages ? text.intro : text.merge.intro}
+      title={messages ? text.title({ count: messages.length }) : whole.title({ name: channelName(source) })}
+      intro={messages ? text.intro : whole.intro}
       onClose={props.onClose}
       onSubmit={() => isReady() && !form.busy() && void form.send()}
       actions={
         <>
           <span class={`grow soft small ${shared.chosen}`}>{target() && signedName(target() as Channel)}</span>
           <Button type="submit" kind="primary" busy={form.busy()} disabled={!isReady()}>
-            {warnings().length ? text.anyway : messages ? text.action : text.merge.action}
+            {warnings().length ? text.anyway : messages || movesPost() ? text.action : text.merge.action}
           </Button>
         </>
       }
