@@ -101,6 +101,8 @@ def summarize(notices: Sequence[ModerationNotice]) -> list[ModerationNotice]:
 
 def _can_merge(newer: ModerationNotice, older: ModerationNotice) -> bool:
     gap_ms = created_ms(newer.id) - created_ms(older.id)
+    if newer.kind == "messages_moved" and newer.channel_id != older.channel_id:
+        return False  # Each leads to its destination.
     return newer.kind in MESSAGE_KINDS and gap_ms <= MERGE_WINDOW_MS
 
 

@@ -9,6 +9,7 @@ import pytest
 from hearth.actions.imports import export_writer
 from hearth.actions.messages.consumers import unread
 from hearth.actions.messages.render import try_fetch_message
+from hearth.actions.moderation.notices import load_notices
 from hearth.actions.webhooks import crossposts
 from hearth.core.errors import MISSING_PERMISSIONS, ApiError
 from hearth.core.operator.exports import ExportProgress
@@ -153,3 +154,11 @@ async def test_a_marked_answer_solves_its_post_only_while_it_is_there(app: AppHa
     assert not await is_solved()
     await undo(app, moved)
     assert await is_solved()
+
+
+async def test_an_author_is_told_of_each_destination(app: AppHarness) -> None:
+    targets = [await channel(app), await channel(app)]
+    for target in targets:
+        await move(app, [await say(app, BOB, "text")], target)
+    notices = await load_notices(app.leader, BOB)
+    assert [int(notice.channel_id or 0) for notice in notices] == targets[::-1]

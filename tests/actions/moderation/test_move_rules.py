@@ -198,3 +198,14 @@ def test_consent_to_the_bridge_stays_behind() -> None:
     for mark, kept in (OUTBOUND, None), (INBOUND, INBOUND):
         moved = relocate(replace(PLAIN, bridge=mark, public=True), 2, is_widening=True)
         assert (moved.bridge, moved.public) == (kept, True)
+
+
+async def test_the_undo_of_a_merge_needs_the_right_to_unlock(app: AppHarness) -> None:
+    source = await thread(app, type=11)
+    await say(app, BOB, "text", source)
+    body = {"type": 1, "allow": str(P.MANAGE_THREADS)}
+    at = {"channel_id": TEXT, "overwrite_id": CAT}
+    await call(app, "set_channel_permission_overwrite", ANN, body, **at)
+    moved = await move(app, None, TEXT, source)
+    await deny(app, TEXT, P.MANAGE_THREADS)
+    assert (await undo(app, moved, who=CAT))["undone"] == []

@@ -247,7 +247,7 @@ async def move_a_question_out_of_the_chat(week: Week) -> None:
 async def merge_a_duplicate(week: Week) -> None:
     await week.create_post(week.bob, "support", DUPLICATE, "It stops with an encoding error.")
     await week.open_post(DUPLICATE)
-    await use_post_menu(week.page, "Merge into…")
+    await use_post_menu(week.page, "Move or merge…")
     dialog = week.page.get_by_role("dialog")
     await dialog.get_by_role("button", name=CRASH).click()
     await button(dialog, "Merge").click()

@@ -126,6 +126,7 @@ export const messages = texts("messages", {
     old: "You're viewing older messages",
     toLatest: "Jump to present",
     gap: "Some messages below may be missing until you reconnect.",
+    postStart: "The post starts here. The messages above were moved in from elsewhere.",
     lost: "Some messages may be missing here because of a storage problem.",
     newerMissing: "Newer messages will load when you reconnect.",
     offline: "Earlier messages will load when you reconnect.",

@@ -34,6 +34,7 @@ export const moderationNotices = texts("moderationNotices", {
   reason: "Reason: {reason}",
   automodReason: "Something you posted broke one of the community's AutoMod rules.",
   details: "Details",
+  view: "View",
   seeAll: "See all {count}",
   dismiss: "Dismiss",
 });

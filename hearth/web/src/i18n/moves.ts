@@ -5,18 +5,20 @@ export const moves = texts("moves", {
   title: { one: "Move {count} message", other: "Move {count} messages" },
   intro: "Messages keep their author, time and reactions, and old links still work. Their authors are told.",
   merge: {
-    title: "Merge {name}",
+    title: "Merge “{name}”",
     intro: "All its messages move to the place that you choose. Then it's closed and locked.",
     action: "Merge",
   },
   post: {
-    title: "Move or merge {name}",
+    title: "Move or merge “{name}”",
     intro:
       "Choose another forum to move this post there. Choose any other place to merge its messages into it, and close the post.",
   },
   find: "Move to",
   newThread: "Start a new thread",
   name: "Title",
+  newPostIn: "New post in {place}",
+  newThreadIn: "New thread in {place}",
   action: "Move",
   anyway: "Move anyway",
   done: { one: "{count} message was moved to {place}.", other: "{count} messages were moved to {place}." },

@@ -73,6 +73,12 @@ export default function Move(props: Props): JSX.Element {
     return isWholePost ? channel.id !== source.parent_id : !opensPost;
   }
 
+  function describe(channel: Channel): string {
+    const place = signedName(channel);
+    if (!isNew()) return place;
+    return isForum(channel) ? text.newPostIn({ place }) : text.newThreadIn({ place });
+  }
+
   let places!: HTMLElement;
   function choose(channel: Channel): void {
     setTarget(channel);
@@ -137,7 +143,7 @@ export default function Move(props: Props): JSX.Element {
       onSubmit={() => isReady() && !form.busy() && void form.send()}
       actions={
         <>
-          <span class={`grow soft small ${shared.chosen}`}>{target() && signedName(target() as Channel)}</span>
+          <span class={`grow soft small ${shared.chosen}`}>{target() && describe(target() as Channel)}</span>
           <Button type="submit" kind="primary" busy={form.busy()} disabled={!isReady()}>
             {warnings().length ? text.anyway : messages || movesPost() ? text.action : text.merge.action}
           </Button>

@@ -16,6 +16,8 @@ export function Row(props: {
   afterGap: boolean;
   /** Whether the server may have lost messages just before this row. */
   afterLoss: boolean;
+  /** Whether this is a post's first message, below older ones that were moved here. */
+  afterMoved: boolean;
   marked: boolean;
   /** Whether Tab reaches this row. */
   last: boolean;
@@ -23,8 +25,8 @@ export function Row(props: {
   onJump: (messageId: string) => void;
 }): JSX.Element {
   const { key } = props;
-  const head = () => props.afterGap || props.afterLoss || (props.place?.head ?? true);
-  const marks = createMemo(() => Boolean(props.afterGap || props.afterLoss || props.place?.fresh || props.place?.day));
+  const head = () => props.afterGap || props.afterLoss || props.afterMoved || (props.place?.head ?? true);
+  const marks = createMemo(() => Boolean(props.afterGap || props.afterLoss || props.afterMoved || props.place?.fresh || props.place?.day));
   const one = key.startsWith("~") ? (
     <Pending nonce={key.slice(1)} channelId={props.channel.id} head={head()} reachable={props.last} onFocus={props.onFocus} />
   ) : (
@@ -40,14 +42,14 @@ export function Row(props: {
   );
   return (
     <div class={styles.row} classList={{ [styles.head as string]: head() }} data-key={key}>
-      {marks() ? <Marks place={props.place} afterGap={props.afterGap} afterLoss={props.afterLoss} /> : null}
+      {marks() ? <Marks place={props.place} afterGap={props.afterGap} afterLoss={props.afterLoss} afterMoved={props.afterMoved} /> : null}
       {one}
     </div>
   );
 }
 
 /** The lines above a message: a gap, the date, and the mark "New". */
-function Marks(props: { place: Place | undefined; afterGap: boolean; afterLoss: boolean }): JSX.Element {
+function Marks(props: { place: Place | undefined; afterGap: boolean; afterLoss: boolean; afterMoved: boolean }): JSX.Element {
   return (
     <>
       <Show when={props.afterLoss}>
@@ -55,6 +57,9 @@ function Marks(props: { place: Place | undefined; afterGap: boolean; afterLoss: 
       </Show>
       <Show when={props.afterGap}>
         <p class={styles.note}>{messages.timeline.gap}</p>
+      </Show>
+      <Show when={props.afterMoved}>
+        <p class={styles.note}>{messages.timeline.postStart}</p>
       </Show>
       <Show when={props.place?.day}>
         {(day) => (

@@ -74,6 +74,7 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
           place={at()}
           afterGap={isAfterGap(key)}
           afterLoss={afterLoss().includes(key)}
+          afterMoved={key === id && made().indexOf(key) > 0}
           marked={isMarked(key)}
           last={isStop(key)}
           onFocus={() => visit().setActive(key)}

@@ -15,6 +15,8 @@ interface News {
   id: Id;
   sentence: string;
   count: number;
+  /** Where the user's messages went, if that is all the news. A move is no sanction. */
+  movedTo?: string;
 }
 
 /** The notice that the latest toast was about. */
@@ -25,18 +27,24 @@ function newsIn(cases: MyCases | undefined): News | undefined {
   const [newest] = unread;
   if (!cases || !newest) return undefined;
   const sentence = `${describeNotice(newest)} ${explainNotice(newest, cases)}`.trim();
-  return { id: newest.id, sentence, count: unread.length };
+  const isMove = newest.channel_id && unread.every((notice) => notice.kind === "messages_moved");
+  const movedTo = isMove ? `/channels/${newest.guild_id}/${newest.channel_id}` : undefined;
+  return { id: newest.id, sentence, count: unread.length, movedTo };
 }
 
 export function NoticeBanner(props: { cases: MyCases | undefined }): JSX.Element {
+  function open({ id, movedTo }: News): void {
+    navigate(movedTo ?? "/settings/cases");
+    if (movedTo) void attempt(() => readNotices(id));
+  }
   return (
     <Show when={newsIn(props.cases)}>
       {(news) => (
         <Notice
-          kind="warning"
+          kind={news().movedTo ? "task" : "warning"}
           text={news().sentence}
-          action={news().count > 1 ? text.seeAll({ count: news().count }) : text.details}
-          onClick={() => navigate("/settings/cases")}
+          action={news().movedTo ? text.view : news().count > 1 ? text.seeAll({ count: news().count }) : text.details}
+          onClick={() => open(news())}
           hideLabel={text.dismiss}
           onHide={() => void attempt(() => readNotices(news().id))}
         />
