@@ -306,6 +306,7 @@ class Pages:
             value=query,
             maxlength=MAX_QUERY_LENGTH,
             required="",
+            placeholder=label,
             aria_label=label,
             dir="auto",
         )
