@@ -37,12 +37,13 @@ async def violations(page: Page, axe: str) -> list[str]:
 
 STILL = """async () => {
   const running = () => document.getAnimations().filter(each =>
+    each.timeline === document.timeline &&
     each.playState === "running" && each.effect.getComputedTiming().endTime !== Infinity);
   for (let left = running(); left.length; left = running())
     await Promise.allSettled(left.map(each => each.finished));
 }"""
-"""Waits until no animation runs, except those without an end. One that another animation replaces
-is rejected.
+"""Waits until no animation runs, except those without an end and those that follow scrolling. One that
+another animation replaces is rejected.
 """
 
 

@@ -43,7 +43,8 @@ class WebKit:
         """Click an element after it has stopped moving."""
         element = await self.find(selector)
         await self.wait_for(
-            "document.getAnimations().every(({ playState, effect }) =>"
+            "document.getAnimations().every(({ playState, effect, timeline }) =>"
+            " timeline !== document.timeline ||"
             " playState !== 'running' || effect.getComputedTiming().endTime === Infinity)"
         )
         await self.command(f"{element}/click")
