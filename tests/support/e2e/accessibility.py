@@ -42,8 +42,8 @@ STILL = """async () => {
   for (let left = running(); left.length; left = running())
     await Promise.allSettled(left.map(each => each.finished));
 }"""
-"""Waits until no animation runs, except those without an end and those that follow scrolling. One that
-another animation replaces is rejected.
+"""Waits until no animation runs, except those without an end and those that follow scrolling.
+One that another animation replaces is rejected.
 """
 
 
