@@ -908,7 +908,7 @@ PAGE_HAS_COAUTHORS = ErrorSpec(
     990732,
     400,
     "A page that others have edited stays a page",
-    "To stop further edits, remove its roles.",
+    "To stop further edits, remove its roles. To delete it, ask a moderator.",
 )
 
 ERRORS: dict[str, ErrorSpec] = {

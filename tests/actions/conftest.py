@@ -39,6 +39,7 @@ POSTGRES_FILES = {
     "tests/actions/moderation/test_members.py",
     "tests/actions/messages/test_erasure.py",
     "tests/actions/messages/test_mentions.py",
+    "tests/actions/messages/test_pages.py",
     "tests/actions/moderation/test_offboarding.py",
     "tests/actions/messages/files/test_upload_access.py",
     "tests/actions/messages/test_dms.py",

@@ -55,7 +55,6 @@ from hearth.core.messages.files.attachments import MAX_ATTACHMENTS, Attachment, 
 from hearth.core.messages.files.filenames import clean_title, file_title, url_filename
 from hearth.core.messages.files.media_headers import media_fields
 from hearth.core.messages.forwards import Forward
-from hearth.core.messages.limits import MAX_MESSAGE_LENGTH
 from hearth.core.messages.log import LogEntry
 from hearth.core.messages.models import Message, MessageType, WebhookOrigin
 from hearth.core.messages.moves import import_location
@@ -283,8 +282,7 @@ class _MediaCopier:
         parts = MessageMedia(
             await self._build_via(foreign) if is_webhook_message(foreign) else None, forward, files
         )
-        max_length = self._converter.runtime.settings.limits.import_length
-        if len(foreign.content) > (MAX_MESSAGE_LENGTH if foreign.page else max_length):
+        if len(foreign.content) > self._converter.runtime.settings.limits.import_length:
             self._losses.add("message_cut", self._channel.name)
             full_text = sanitize_text(foreign.content).encode()
             if upload := await self._converter.copy_file("message.txt", full_text, None):

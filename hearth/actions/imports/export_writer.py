@@ -236,11 +236,10 @@ class _ExportWriter:
         await self._runtime.load.wait_for_idle()
 
     async def _serialize_page(self, message: Message) -> ForeignPage:
-        assert message.page is not None
         versions = await load_versions(self._runtime, self._guild_id, message)
         author_ids = [version.author_id for version in versions]
-        await self._add_users([message.page.editor_id, *message.page.editor_ids, *author_ids])
-        return serialize_page(message.page, versions, self._users)
+        await self._add_users([message.writer_id, *message.editor_ids, *author_ids])
+        return serialize_page(message, versions, self._users)
 
     async def _load_marks(
         self, pages: Sequence[ChannelPage]

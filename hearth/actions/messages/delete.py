@@ -12,6 +12,7 @@ from hearth.actions.messages.files.attachments import (
 )
 from hearth.actions.messages.moves.lookup import follow_move
 from hearth.actions.messages.notices import build_notices, tally_messages
+from hearth.actions.messages.pages.editing import protect_shared_work
 from hearth.actions.messages.render import (
     preload_messages,
     require_message,
@@ -72,6 +73,7 @@ async def delete_message(scope: MessageScope, message_id: int) -> None:
     is_author = message.author_id == scope.caller.user_id
     if not is_author:
         scope.require(P.MANAGE_MESSAGES)
+    await protect_shared_work(scope, message)
     scope.runtime.stamps.require_changeable([message_id])
     resolve_action = begin_deletion(scope, AuditAction.MESSAGE_DELETE, message.author_id)
     if not is_author and scope.snapshot.guild is not None:

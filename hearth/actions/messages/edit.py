@@ -122,7 +122,7 @@ async def compose_edit(
     if body.attachments is not UNSET or scope.uploads:
         values["attachments"] = await commit_attachments(scope, prepared)
     page = before.page
-    values |= await begin_version(scope, before, text)
+    values |= await begin_version(scope, before, body, text)
 
     await preload_messages(scope, with_referenced_key(before))  # Uploads can outlast a preload.
     before = read_message()
@@ -163,8 +163,7 @@ def _validate_edit(
         reject_voice_message_edit(message)
         if message.poll is not None:
             raise ApiError(POLL_STAYS)
-    if message.page is None:  # A page may be as long as the request's form allows.
-        scope.runtime.settings.limits.check_message(scope.caller, body.content, message.content)
+    scope.runtime.settings.limits.check_message(scope.caller, body.content, message.content)
     require_bot_for_components(scope, body)
     if body.embeds:
         scope.require(P.EMBED_LINKS)

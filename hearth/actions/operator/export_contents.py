@@ -309,7 +309,8 @@ async def _write_messages(
 
 async def _write_page_versions(runtime: Runtime, archive: ZipWriter, user_id: int) -> None:
     """Write the versions of shared pages that a user has saved, if there are any."""
-    for entry in await runtime.metadata.list_pages_written_by([user_id]):
+    claimed_ids = [claim.author_id for claim in await runtime.metadata.list_user_claims(user_id)]
+    for entry in await runtime.metadata.list_pages_written_by([user_id, *claimed_ids]):
         message = await try_fetch_message(runtime, entry.channel_id, entry.message_id)
         if not (message and message.page) or await _find_deleted(runtime, [entry.channel_id]):
             continue

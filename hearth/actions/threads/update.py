@@ -11,10 +11,12 @@ from hearth.actions.messages.automod import screen_title
 from hearth.actions.messages.bridge import title_mark
 from hearth.actions.messages.consumers.unread import catch_up
 from hearth.actions.messages.copy_sync import sync_copies
+from hearth.actions.messages.pages.index import is_shared_work
 from hearth.actions.messages.render import (
     get_referenced_message,
     load_message_users,
     try_decode_message,
+    try_fetch_message,
     with_referenced_key,
 )
 from hearth.actions.messages.thread_activity import as_archived, free_active_thread_slot
@@ -181,8 +183,11 @@ async def delete_thread(scope: ChannelScope) -> ThreadObject:
 
 async def _is_own_unanswered_post(scope: ChannelScope) -> bool:
     post, runtime = scope.channel, scope.runtime
+    if post.owner_id != scope.caller.user_id:
+        return False
+    first = await try_fetch_message(runtime, post.id, post.id)
     return (
-        post.owner_id == scope.caller.user_id
+        not (first and await is_shared_work(scope, first))
         and not post.locked
         and scope.snapshot.channels[post.parent_id or 0].type in FORUM_TYPES
         and not await runtime.metadata.has_retained_replies(post.id, scope.caller.user_id)

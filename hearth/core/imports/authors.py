@@ -88,6 +88,7 @@ def referenced_user_ids(message: Message) -> Iterator[int]:
     if not message.by_webhook:
         yield message.author_id
     yield from message.mentions
+    yield from message.page.editor_ids if message.page else ()
     if "<@" in message.content:
         yield from (int(move[2]) for move in _MENTION.finditer(message.content))
     yield from (move.author_id for move in message.moves or ())
@@ -114,7 +115,7 @@ def reattribute(message: Message, claimers: Mapping[int, int | None]) -> Message
         wrote = message.author_id == author_id and not message.by_webhook
         # If a message mentions both, an undo could not tell the two apart.
         mentioned = _mentions_user(message, author_id) and not _mentions_user(message, user_id)
-        if wrote or mentioned:
+        if wrote or mentioned or author_id in message.editor_ids:
             move = AuthorReassignment(author_id, user_id, wrote, mentioned)
             message = _apply_reassignment(message, move, author_id, user_id, (*moves, move))
     return message

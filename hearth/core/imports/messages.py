@@ -289,7 +289,7 @@ class ImportedMessageBuilder(Struct, kw_only=True):
                 id=version.id,
                 author_id=self.user_ids[version.author.id],
                 editor_ids=editor_ids,
-                content=self._convert_text(version.content, MAX_MESSAGE_LENGTH),
+                content=self._convert_text(version.content),
                 public=False,
             )
             for version in versions
@@ -317,9 +317,9 @@ class ImportedMessageBuilder(Struct, kw_only=True):
         # A line that is cut could lose the end of its spoiler.
         return text if len(text) <= self.max_length else text[: self.max_length].rpartition("\n")[0]
 
-    def _convert_text(self, text: str, max_length: int | None = None) -> str:
+    def _convert_text(self, text: str) -> str:
         """Sanitize text, and rewrite its mentions to local IDs."""
-        text = sanitize_text(text[: max_length or self.max_length])
+        text = sanitize_text(text[: self.max_length])
         return _MENTION.sub(self._rewrite_mention, text) if "<@" in text else text
 
     def _rewrite_mention(self, found: re.Match[str]) -> str:

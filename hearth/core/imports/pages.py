@@ -3,19 +3,22 @@
 from collections.abc import Iterator, Mapping, Sequence
 
 from hearth.core.imports.foreign import ForeignPage, ForeignPageVersion, ForeignUser
-from hearth.core.messages.pages import MAX_PAGE_VERSIONS, PageVersion, SharedPage
+from hearth.core.messages.models import Message
+from hearth.core.messages.pages import MAX_PAGE_VERSIONS, PageVersion
 
 
 def serialize_page(
-    page: SharedPage, versions: Sequence[PageVersion], users: Mapping[int, ForeignUser]
+    message: Message, versions: Sequence[PageVersion], users: Mapping[int, ForeignUser]
 ) -> ForeignPage:
     """Return a page with its earlier versions."""
+    page = message.page
+    assert page is not None
     return ForeignPage(
         roles=list(page.role_ids),
         version_id=page.version_id,
         widened_id=page.widened_id,
-        editor=users[page.editor_id],
-        editors=[users[id] for id in page.editor_ids],
+        editor=users[message.writer_id],
+        editors=[users[id] for id in message.editor_ids],
         versions=[
             ForeignPageVersion(id=each.id, author=users[each.author_id], content=each.content)
             for each in versions

@@ -43,7 +43,7 @@ from hearth.core.messages.files.attachments import (
 )
 from hearth.core.messages.forwards import Forward, ForwardedObject, SnapshotObject
 from hearth.core.messages.limits import BOT_MESSAGE_LENGTH, MAX_MESSAGE_LENGTH
-from hearth.core.messages.pages import PageObject, SharedPage, page_object
+from hearth.core.messages.pages import PageObject, SharedPage
 from hearth.core.messages.polls.models import Poll, PollCreate, PollObject, poll_object
 from hearth.core.messages.reactions import ReactionObject, ReactionRoleObject
 from hearth.core.serialization import (
@@ -229,7 +229,26 @@ class Message(Struct, frozen=True, gc=False, cache_hash=True, array_like=True, k
     @property
     def writer_id(self) -> int:
         """Return the user who answers for the text: a page's last editor, or else the author."""
-        return self.author_id if self.page is None else self.page.editor_id
+        return self.author_id if self.page is None else self.resolve_claim(self.page.editor_id)
+
+    @property
+    def editor_ids(self) -> tuple[int, ...]:
+        """Return everyone whose words a page may contain, or nobody for an ordinary message."""
+        return (
+            tuple({self.resolve_claim(id): None for id in self.page.editor_ids})
+            if self.page
+            else ()
+        )
+
+    @property
+    def has_coauthors(self) -> bool:
+        """Return whether a page may contain the words of someone other than its author."""
+        return any(id != self.author_id for id in self.editor_ids)
+
+    def resolve_claim(self, editor_id: int) -> int:
+        """Return who has claimed an editor. Pages store imported IDs, so a claim is reversible."""
+        claims = (move.user_id for move in self.moves or () if move.author_id == editor_id)
+        return next(claims, editor_id)
 
     @property
     def by_webhook(self) -> bool:
@@ -444,7 +463,12 @@ def message_object(
     if message.bridge is not None and message.bridge != OUTBOUND:
         rendered.bridge = message.bridge
     if message.page is not None:
-        rendered.page = page_object(message.page, message.author_id)
+        rendered.page = PageObject(
+            role_ids=[str(role_id) for role_id in message.page.role_ids],
+            version_id=str(message.page.version_id),
+            editor_id=str(message.writer_id),
+            has_coauthors=message.has_coauthors,
+        )
     if nonce is not None:
         rendered.nonce = nonce
     reference = message.reference

@@ -1,5 +1,6 @@
 """Shared pages: messages that several people edit, and their earlier versions."""
 
+from collections import Counter
 from collections.abc import Sequence
 from itertools import pairwise
 from typing import Annotated
@@ -97,21 +98,6 @@ class PageSummaryObject(Struct, gc=False, kw_only=True):
     age_restricted: bool
 
 
-def has_coauthors(page: SharedPage, author_id: int) -> bool:
-    """Return whether a page may contain the words of someone other than its author."""
-    return page.editor_ids != (author_id,)
-
-
-def page_object(page: SharedPage, author_id: int) -> PageObject:
-    """Serialize the `page` of a message."""
-    return PageObject(
-        role_ids=[str(role_id) for role_id in page.role_ids],
-        version_id=str(page.version_id),
-        editor_id=str(page.editor_id),
-        has_coauthors=has_coauthors(page, author_id),
-    )
-
-
 def version_object(version: PageVersion) -> PageVersionObject:
     """Serialize a version."""
     return PageVersionObject(
@@ -129,10 +115,16 @@ def extract_title(content: str) -> str:
 
 
 def select_surplus(versions: Sequence[PageVersion]) -> list[PageVersion]:
-    """Return the versions to drop from a history that is sorted oldest first.
+    """Return the version to drop from a full history that is sorted oldest first.
 
-    Those that their own author replaced go first, so nobody can flush out the work of others.
+    The oldest and each editor's newest stay, so that a flood can't push out the work of others.
     """
-    drafts = [old for old, new in pairwise(versions) if old.author_id == new.author_id]
-    candidates = dict.fromkeys([*drafts, *versions])
-    return [*candidates][: max(0, len(versions) - MAX_PAGE_VERSIONS)]
+    if len(versions) <= MAX_PAGE_VERSIONS:
+        return []
+    counts = Counter(version.author_id for version in versions)
+    newest_ids = {version.author_id: version.id for version in versions}
+    if drafts := [each for each in versions[1:] if each.id != newest_ids[each.author_id]]:
+        return [max(drafts, key=lambda draft: counts[draft.author_id])]
+    # Each version has another editor. Those of a raid were shown only briefly.
+    briefest, _ = min(pairwise(versions[1:]), key=lambda pair: pair[1].id - pair[0].id)
+    return [briefest]

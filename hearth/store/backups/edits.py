@@ -1,5 +1,6 @@
 """Keeps what authors took out of their messages from returning with a restore or rollback."""
 
+import json
 import logging
 import sqlite3
 from collections.abc import Generator, Iterator
@@ -40,6 +41,12 @@ _EDITED_FIELDS = (
     "public",
 )
 
+_SAVE_VERSION = (
+    "INSERT OR IGNORE INTO page_versions"
+    " (id, author_id, editor_ids, content, public, guild_id, page_id)"
+    " SELECT ?, ?, ?, ?, ?, guild_id, page_id FROM pages WHERE page_id = ?"
+)
+
 
 def keep_edits(restored: Path, log: Path | None, newer: Path, newer_uri: str) -> list[str]:
     """Repeat the edits of the directory `newer` in a restored log, and in its metadata.
@@ -53,18 +60,31 @@ def keep_edits(restored: Path, log: Path | None, newer: Path, newer_uri: str) ->
         return [EDITS_NOT_KEPT]
     try:
         retained = _read_retained(newer_uri)
-        file_ids = _rewrite(log, newer / MESSAGES_FILE, retained, _read_bot_ids(restored))
+        edits = _rewrite(log, newer / MESSAGES_FILE, retained, _read_bot_ids(restored))
     except lmdb.Error as error:
         logger.warning("edits not carried over reason=%s", error)
         return [EDITS_NOT_KEPT]
-    if not file_ids:  # The first format has no table of attachments.
-        return []
+    file_ids = [(f.id,) for old, new in edits for f in old.attachments if f not in new.attachments]
+    versions = [row for old, new in edits if (row := _replaced_version(old, new))]
     try:
         with closing(sqlite3.connect(restored)) as sql, sql:
-            sql.executemany("DELETE FROM attachments WHERE id = ?", [(id,) for id in file_ids])
+            # Early formats lack these tables.
+            if file_ids:
+                sql.executemany("DELETE FROM attachments WHERE id = ?", file_ids)
+            if versions:
+                sql.executemany(_SAVE_VERSION, versions)
     except sqlite3.DatabaseError as error:
         tolerate_corruption(error, "list of removed files")
     return []
+
+
+def _replaced_version(old: Message, new: Message) -> tuple[object, ...] | None:
+    """Return the text that a page had in the backup, if a later edit replaces it."""
+    page = old.page
+    if page is None or new.page is None or page.version_id in (0, new.page.version_id):
+        return None
+    editor_ids = json.dumps(page.editor_ids)
+    return page.version_id, page.editor_id, editor_ids, old.content, bool(old.public), page.id
 
 
 def _read_bot_ids(restored: Path) -> set[int]:
@@ -108,20 +128,20 @@ def _open(path: Path, *, write: bool = False) -> Generator[lmdb.Transaction]:
             yield txn
 
 
-def _rewrite(log: Path, newer: Path, retained: dict[bytes, bytes], bot_ids: set[int]) -> list[int]:
-    """Store the edited messages. Return the IDs of the files that they have lost."""
+def _rewrite(
+    log: Path, newer: Path, retained: dict[bytes, bytes], bot_ids: set[int]
+) -> list[tuple[Message, Message]]:
+    """Store the edited messages. Return each as it was before, and as it is now."""
     with _open(log) as old_log, _open(newer) as new_log:
         found = _find_edits(old_log, new_log, retained)
         edits = [(old, new) for old, new in found if old.author_id not in bot_ids]
     if not edits:
         return []
-    file_ids: list[int] = []
     with _open(log, write=True) as txn:
-        for before, after in edits:
+        for _, after in edits:
             key = message_key.pack(after.channel_id, after.id)
             txn.put(key, add_checksum(key, encode_record(after)))
-            file_ids += (file.id for file in before.attachments if file not in after.attachments)
-    return file_ids
+    return edits
 
 
 def _find_edits(

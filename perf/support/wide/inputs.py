@@ -83,7 +83,7 @@ FILE_URL = "http://localhost/cdn/attachments/{channel}/{attachment}/a.png"
 FILTERS = {"content": "", "author_id": _members(100), "channel_id": _channels(300)}
 
 add("create_message|update_message with a long text", {"content": Text(4000)})
-add("update_message of a long page", PAGE_EDIT | {"content": Text(16_000)}, message_id="{page}")
+add("update_message of a long page", PAGE_EDIT | {"content": Text(4000)}, message_id="{page}")
 add("list_page_versions of a full history", message_id="{long_page}")
 add("list_pages of many", given="many_pages")
 add("schedule_message with a long text", LATER | {"content": Text(4000)})

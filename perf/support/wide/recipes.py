@@ -2,12 +2,12 @@
 
 from typing import Any
 
-from hearth.core.messages.limits import MAX_MESSAGE_LENGTH
+from hearth.core.messages.limits import ContentLimits
 from hearth.core.messages.pages import MAX_PAGE_VERSIONS
 from perf.support.year_dataset import vocabulary
 from tests.demo.content import TECHNICAL
 from tests.support.growth.recipes import GROWTH_RECIPES
-from tests.support.sweeps.recipes import after, result
+from tests.support.sweeps.recipes import TEXT, after, result
 from tests.support.sweeps.tenant import Tenant
 
 MARKUP = {"content": "\n".join(TECHNICAL)}
@@ -45,7 +45,7 @@ async def long_page(tenant: Tenant) -> int:
     page_id = await tenant.id("message")
     page = await tenant.call("put_page", message_id=str(page_id))
     for number in range(MAX_PAGE_VERSIONS + 1):
-        content = f"{number}\n".ljust(MAX_MESSAGE_LENGTH, "x")
+        content = f"{number}\n".ljust(ContentLimits().message_length, "x")
         body = {"content": content, "page_version_id": page["page"]["version_id"]}
         page = await tenant.call("update_message", body, message_id=str(page_id))
     return page_id

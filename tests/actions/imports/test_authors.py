@@ -7,6 +7,9 @@ import pytest
 from msgspec.structs import replace
 
 from hearth.actions.imports.claims.reassign_messages import sweep_all
+from hearth.actions.messages.copy_sync import replace_message
+from hearth.actions.messages.render import decode_messages
+from hearth.core.community.archive.rules import contributor_ids
 from hearth.core.errors import (
     INVALID_RECIPIENTS,
     MISSING_PERMISSIONS,
@@ -28,6 +31,7 @@ from hearth.core.imports.foreign import (
     ForeignOverwrite,
     ForeignUser,
 )
+from hearth.core.messages.pages import SharedPage
 from hearth.core.permissions import DEFAULT_PERMISSIONS, P
 from hearth.core.users.models import User
 from hearth.store.imports.archive import ImportArchive
@@ -43,6 +47,7 @@ from tests.support.actions.imported_guild import (
 )
 from tests.support.actions.messages import result_ids
 from tests.support.actions.ownership import delete_for_good
+from tests.support.actions.pages import Page
 from tests.support.actions.undo import undo
 from tests.support.import_sources import read_all
 from tests.support.samples.slack_export import slack_message, write_export
@@ -105,6 +110,27 @@ async def test_authors_are_no_users(app: AppHarness) -> None:
     stranger = int((await run_admin(app, "create_user", username="eve"))["id"])
     await app.expect_error(UNKNOWN_USER, "get_user", stranger, user_id=EVE.id)
     assert (await app.call("get_user", BOB, user_id=EVE.id))["username"] == "eve"
+
+
+async def test_a_claim_covers_the_versions_of_a_page(app: AppHarness) -> None:
+    old = await ImportedGuild.open(app)
+    page = Page(app, TEXT, await old.write(GUS))
+    (message,) = decode_messages(await old.runtime.log.page(TEXT, 1))
+    id, editor_ids = message.id, (GUS.id, EVE.id)
+    shared = SharedPage(
+        id=id, role_ids=(GUILD,), version_id=id, editor_id=EVE.id, editor_ids=editor_ids
+    )
+    aggregate = await old.runtime.load_aggregate(GUILD)
+    await replace_message(old.runtime, aggregate, message, replace(message, page=shared))
+    await old.steer("assign", BOB)
+    assert (await old.read())[0]["page"]["editor_id"] == str(BOB)
+    await page.edit(ANN, "new")
+    assert await page.history() == [(BOB, "old"), (ANN, "new")]
+    (message,) = decode_messages(await old.runtime.log.page(TEXT, 1))
+    assert {*contributor_ids(message)} == {GUS.id, BOB, ANN}
+    await old.steer("release", by=BOB)
+    await old.read()
+    assert await page.history() == [(EVE.id, "old"), (ANN, "new")]
 
 
 async def test_a_claim_moves_messages_and_mentions_and_can_be_undone(app: AppHarness) -> None:

@@ -19,7 +19,9 @@ from tests.support.actions import automod, exports, retention
 from tests.support.actions.account_deletion import operate
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
 from tests.support.actions.archive import publish_forum
+from tests.support.actions.attachments import uploaded_file
 from tests.support.actions.erasure import remains
+from tests.support.actions.forums import make_forum
 from tests.support.actions.pages import Page
 from tests.support.actions.undo import WEEK_S, create_role, send_message, undo, wait_for_deletions
 
@@ -33,7 +35,7 @@ async def app(request: pytest.FixtureRequest) -> AsyncIterator[AppHarness]:
     await env.close()
 
 
-async def rejects(page: Page, error: ErrorSpec, name: str, who: int, body: Any = None, **at: int):
+async def rejects(page: Page, error: ErrorSpec, name: str, who: int, body: Any = None, **at: Any):
     page.app.commits.clear()
     await page.app.expect_error(error, name, who, body, **page.at, **at)
 
@@ -64,13 +66,16 @@ async def test_a_role_edits_and_history_starts_with_the_flag(app: AppHarness) ->
     await page.call("update_message", ANN, {"content": "one"})
     assert await page.history() == []
     await page.share(ANN, MODS)
-    edited = await page.edit(CAT, "x" * 16_000)
+    edited = await page.edit(CAT, "two")
     assert (edited["author"]["id"], edited["page"]["editor_id"]) == (str(ANN), str(CAT))
-    assert await page.history() == [(ANN, "one"), (CAT, "x" * 16_000)]
+    assert await page.history() == [(ANN, "one"), (CAT, "two")]
     assert await remains(app) == {}
     await rejects_edit(page, errors.NOT_THE_AUTHOR, BOB)
     await rejects_edit(page, errors.NOT_THE_AUTHOR, CAT, attachments=[])
     await rejects_edit(page, errors.EMPTY_MESSAGE, CAT, " ")
+    await rejects_edit(page, errors.INVALID_FORM, ANN, "x" * 4001)
+    files = [await uploaded_file(app)]
+    await rejects(page, errors.NOT_THE_AUTHOR, "update_message", CAT, {}, uploads=files)
 
 
 async def test_only_the_author_makes_a_page_and_nobody_hides_its_editors(app: AppHarness) -> None:
@@ -89,6 +94,48 @@ async def test_only_the_author_makes_a_page_and_nobody_hides_its_editors(app: Ap
     await page.edit(BOB, "three")
     await page.edit(ANN, "three!")
     await rejects(page, errors.PAGE_HAS_COAUTHORS, "delete_page", ANN)
+    log = await app.call("list_guild_audit_log_entries", ANN, guild_id=GUILD)
+    (entry,) = log["audit_log_entries"]
+    assert (entry["user_id"], entry["changes"][1]["new_value"]) == (str(CAT), [str(GUILD)])
+
+
+@pytest.mark.parametrize("is_restored", [False, True])
+async def test_an_author_cannot_destroy_the_work_of_others(
+    app: AppHarness, is_restored: bool
+) -> None:
+    forum_id = int((await make_forum(app))["id"])
+    body = {"name": "Wiki", "message": {"content": "one"}}
+    post_id = int((await app.call("create_thread", BOB, body, channel_id=forum_id))["id"])
+    page = Page(app, post_id, post_id)
+    await page.share(BOB, GUILD)
+    version_id = int((await page.edit(CAT, "years of work"))["page"]["version_id"])
+    await page.edit(BOB, "one" if is_restored else "gone")
+    await rejects(page, errors.PAGE_HAS_COAUTHORS, "delete_page", BOB)
+    await rejects(page, errors.PAGE_HAS_COAUTHORS, "delete_message", BOB)
+    await rejects(
+        page, errors.MISSING_PERMISSIONS, "delete_page_version", BOB, version_id=version_id
+    )
+    await app.expect_error(errors.MISSING_PERMISSIONS, "delete_channel", BOB, channel_id=post_id)
+    await page.call("delete_message", CAT)
+
+
+async def test_an_editor_cannot_delete_the_last_copy_of_older_work(app: AppHarness) -> None:
+    page = await Page.create(app)
+    version_id = int((await page.edit(BOB, "one, corrected"))["page"]["version_id"])
+    await page.call("delete_page_version", ANN, version_id=await page_id(page))
+    await page.edit(BOB, "gone")
+    await rejects(
+        page, errors.MISSING_PERMISSIONS, "delete_page_version", BOB, version_id=version_id
+    )
+
+
+async def test_a_locked_thread_s_page_does_not_change(app: AppHarness) -> None:
+    thread = await app.call("create_thread", ANN, {"name": "t", "type": 11}, channel_id=TEXT)
+    own = await Page.create(app, who=BOB, channel_id=int(thread["id"]))
+    other = await Page.create(app, channel_id=int(thread["id"]))
+    await app.call("update_channel", ANN, {"locked": True}, channel_id=int(thread["id"]))
+    await rejects_edit(other, errors.THREAD_LOCKED, BOB)
+    await rejects(own, errors.THREAD_LOCKED, "put_page", BOB, {"role_ids": []})
 
 
 @pytest.mark.parametrize("lost", [P.SEND_MESSAGES, P.READ_MESSAGE_HISTORY])
@@ -152,14 +199,28 @@ async def test_one_of_two_simultaneous_edits_wins(app: AppHarness, is_flagged: b
     assert len(await page.history()) == 2
 
 
-async def test_many_edits_push_out_their_author_s_own_versions(
+async def test_two_accounts_cannot_push_out_the_work_of_others(
     app: AppHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(pages, "MAX_PAGE_VERSIONS", 2)
+    monkeypatch.setattr(pages, "MAX_PAGE_VERSIONS", 4)
     page = await Page.create(app)
-    for text in "abcd":
-        await page.edit(BOB, text)
-    assert await page.history() == [(ANN, "one"), (BOB, "c"), (BOB, "d")]
+    await page.edit(ANN, "two")
+    for who, text in zip([BOB, CAT] * 4, "abcdefgh", strict=True):
+        await page.edit(who, text)
+    assert [text for _, text in await page.history()] == ["one", "two", "f", "g", "h"]
+
+
+def test_a_raid_pushes_out_its_own_versions() -> None:
+    rest: dict[str, Any] = {
+        "guild_id": 1,
+        "page_id": 1,
+        "editor_ids": (),
+        "content": "",
+        "public": False,
+    }
+    times = [1, 1000, *range(2000, 2000 + pages.MAX_PAGE_VERSIONS - 1)]
+    versions = [pages.PageVersion(id=id, author_id=id, **rest) for id in times]
+    assert [version.id for version in pages.select_surplus(versions)] == [2000]
 
 
 @pytest.mark.parametrize("who", [ANN, BOB, CAT])
@@ -280,6 +341,12 @@ async def test_the_archive_needs_the_consent_of_each_editor(app: AppHarness) -> 
     assert await site.texts() == []
     await page.edit(ANN, "by cat")
     assert await site.texts() == ["by cat"]
+    await page.edit(CAT, "unaware", archive_consent=False)
+    assert await site.texts() == []
+    await page.edit(ANN, "by cat")
+    assert await site.texts() == ["by cat"]
+    await page.edit(ANN, "unaware")
+    assert await site.texts() == []
 
 
 @both

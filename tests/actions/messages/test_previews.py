@@ -19,6 +19,7 @@ from hearth.net.outbound.policy import OutboundPolicy
 from hearth.net.outbound.previews import MAX_REDIRECTS, HttpWebClient
 from tests.support.actions.app import ANN, BOB, GUILD, TEXT, AppHarness
 from tests.support.actions.attachments import follow
+from tests.support.actions.pages import Page
 from tests.support.actions.previews import PreviewEnv, Site, look_up, site
 from tests.support.harness import wait_until
 from tests.support.samples.images import animation, noise
@@ -127,6 +128,16 @@ async def test_hidden_embeds_and_missing_permissions_send_no_request(
     )
     assert (await shown.post(url))["embeds"] == []
     assert site.asked == []
+
+
+async def test_the_links_of_a_shared_page_need_the_permission_of_its_editor(
+    app: AppHarness, site: Site, shown: PreviewEnv
+):
+    url, shared = site.add("/a", page("A")), await Page.create(app)
+    denied = {"permission_overwrites": [{"id": GUILD, "deny": int(P.EMBED_LINKS)}]}
+    await app.call("update_channel", ANN, denied, channel_id=TEXT)
+    assert (await shown.again(await shared.edit(BOB, url)))["embeds"] == []
+    assert len((await shown.again(await shared.edit(ANN, f"See {url}")))["embeds"]) == 1
 
 
 async def test_a_channel_can_turn_previews_off(app: AppHarness, site: Site, shown: PreviewEnv):

@@ -249,7 +249,7 @@ async def test_a_page_keeps_its_roles_and_versions(
     await app.call("accept_invite", BOB, code=invite["code"])
     page = await Page.create(app, "FAQ", ANN, [int(guild["id"])], channel_id)
     await page.edit(ANN, "FAQ 2")
-    await page.edit(BOB, "FAQ\n" + "x" * 9000)
+    await page.edit(BOB, "FAQ\n" + "x" * 3000)
     before = await app.call("list_page_versions", ANN, **page.at)
     await imported(move, Path((await run_admin(app, "export_guild", guild="Kiln"))["path"]))
     after = await move.app.call("list_page_versions", move.owner, **page.at)

@@ -37,7 +37,6 @@ UNTRIED = {
     r"imports.bridge.follower add_tags MAX_TAGS": "It truncates a copy, which no request runs.",
     r"messages.role_menus .*": "Saving the menu has checked that its reactions fit.",
     r"messages.pages.* MAX_(LISTED_PAGES|PAGE_\w+)": "It shortens a list, and rejects nothing.",
-    r"imports.convert_messages .* MAX_MESSAGE_LENGTH": "It cuts an imported page.",
     r"imports.feeds .*": "It truncates an import, which no single request runs.",
     r"webhooks.feeds.downloads \w+ MAX_FEED_BYTES": "It cuts a download, and rejects nothing.",
     r".* MAX_CLOCK_RATE": "It is a speed, which the expiry clock's own tests check.",

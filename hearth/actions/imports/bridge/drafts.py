@@ -80,7 +80,7 @@ async def admit(
     bits = await remote_permissions(link, access, message.author_id, is_webhook=message.by_webhook)
     if message.interaction:  # A command can repeat its user's words.
         bits &= await remote_permissions(link, access, message.interaction.user_id)
-    for editor_id in message.page.editor_ids if message.page else ():
+    for editor_id in message.editor_ids:
         bits &= await remote_permissions(link, access, editor_id)
     is_reply = channel.is_thread and message.id != channel.id
     if not bits & (P.SEND_MESSAGES_IN_THREADS if is_reply else P.SEND_MESSAGES):

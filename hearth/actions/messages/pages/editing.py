@@ -5,8 +5,14 @@ from typing import Any
 from msgspec import UNSET
 from msgspec.structs import asdict, replace
 
-from hearth.actions.messages.pages.index import build_entry, load_versions
-from hearth.core.errors import EMPTY_MESSAGE, PAGE_CHANGED, ApiError
+from hearth.actions.messages.archive import writes_in_public
+from hearth.actions.messages.pages.index import (
+    build_entry,
+    current_version,
+    is_shared_work,
+    load_versions,
+)
+from hearth.core.errors import EMPTY_MESSAGE, PAGE_CHANGED, PAGE_HAS_COAUTHORS, ApiError
 from hearth.core.messages.models import Message, MessageEdit, MessageFields
 from hearth.core.messages.pages import select_surplus
 from hearth.core.permissions import P
@@ -23,9 +29,16 @@ def is_editor_request(scope: ChannelScope, message: Message, body: MessageFields
     fields = {name for name, value in asdict(body).items() if value is not UNSET}
     return (
         fields <= _EDITOR_FIELDS
+        and not scope.uploads
         and not {scope.guild.id, *scope.member.roles}.isdisjoint(message.page.role_ids)
         and scope.has_permission(P.SEND_MESSAGES | P.READ_MESSAGE_HISTORY)
     )
+
+
+async def protect_shared_work(scope: ChannelScope, message: Message) -> None:
+    """Keep an author from deleting what others have written. Their deletions have no undo."""
+    if await is_shared_work(scope, message) and not scope.has_permission(P.MANAGE_MESSAGES):
+        raise ApiError(PAGE_HAS_COAUTHORS)
 
 
 async def is_saved_already(
@@ -46,7 +59,9 @@ async def is_saved_already(
 
 
 # On a crash: a job repeats the step.
-async def begin_version(scope: ChannelScope, before: Message, content: str) -> dict[str, Any]:
+async def begin_version(
+    scope: ChannelScope, before: Message, body: MessageFields, content: str
+) -> dict[str, Any]:
     """Store a page's current text as a version. Return the message's fields for the next one.
 
     If the edit then fails, readers notice nothing, and its text was never stored.
@@ -60,13 +75,14 @@ async def begin_version(scope: ChannelScope, before: Message, content: str) -> d
     surplus = select_surplus(versions)
     # A ban right after this edit must find the page, so the entry can't wait for the journal.
     entry = replace(build_entry(scope.guild.id, before), editor_id=editor_id)
-    await scope.runtime.write([entry, *versions[-1:]], surplus)
+    replaced = [current_version(scope.guild.id, before)] if page.version_id else []
+    await scope.runtime.write([entry, *replaced], surplus)
 
-    # A restored text has only the editors that it had then, and is no more public than it was.
+    # A restored text has only the editors that it had then, and is as public as it was.
     restored = next((each for each in versions if each.content == content), None)
     editor_ids = tuple(dict.fromkeys([*(restored or page).editor_ids, editor_id]))
     version_id = scope.runtime.make_id()
     page = replace(page, version_id=version_id, editor_id=editor_id, editor_ids=editor_ids)
-    if restored is not None and before.public and not restored.public:
-        return {"page": page, "public": None}
-    return {"page": page}
+    if restored is None or before.public is False:
+        return {"page": page}
+    return {"page": page, "public": (restored.public and writes_in_public(scope, body)) or None}

@@ -12,6 +12,7 @@ from hearth.actions.messages.copy_sync import CopyScope, replace_message
 from hearth.actions.messages.moves.lookup import find_message
 from hearth.actions.messages.pages.index import current_version, sync_entry
 from hearth.actions.messages.render import try_decode_message
+from hearth.core.imports.authors import original_author_id
 from hearth.core.messages.erasure.models import DELETED_NAME
 from hearth.core.messages.models import Message
 from hearth.core.messages.pages import PageEntry, PageVersion
@@ -51,10 +52,12 @@ async def purge_page(scope: CopyScope, body: PagePurge) -> None:
     def change(message: Message, versions: Sequence[PageVersion]) -> Message:
         remaining = [each for each in versions if each.action_id is None and not is_erased(each)]
         after = _show_newest(message, remaining, runtime.wall_ms())
-        if message.author_id not in body.user_ids or not remaining:
+        author_ids = {message.author_id, original_author_id(message)}
+        if author_ids.isdisjoint(body.user_ids) or not remaining:
             return after
         heir_id = remaining[-1].author_id
-        return replace(after, author_id=heir_id, moves=None, attachments=(), embeds=None)
+        moves = tuple(move for move in message.moves or () if not move.wrote)
+        return replace(after, author_id=heir_id, moves=moves or None, attachments=(), embeds=None)
 
     versions = await _rewrite_page(scope, entry, change)
     await runtime.write([], [*filter(is_erased, versions)])

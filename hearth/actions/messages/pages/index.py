@@ -8,6 +8,7 @@ from hearth.actions.messages.moves.lookup import find_message
 from hearth.core.messages.models import Message
 from hearth.core.messages.pages import PageEntry, PageVersion, extract_title
 from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import GuildScope
 
 
 def build_entry(guild_id: int, message: Message) -> PageEntry:
@@ -43,7 +44,16 @@ async def load_versions(runtime: Runtime, guild_id: int, message: Message) -> li
     current = current_version(guild_id, message)
     stored = await runtime.metadata.list_page_versions(guild_id, current.page_id)
     versions = [each for each in stored if each.action_id is None and each.id != current.id]
-    return [*versions, current] if current.id else versions
+    versions += [current] if current.id else []
+    return [replace(each, author_id=message.resolve_claim(each.author_id)) for each in versions]
+
+
+async def is_shared_work(scope: GuildScope, message: Message) -> bool:
+    """Return whether a page or its history has the words of someone other than its author."""
+    if message.page is None or message.has_coauthors:
+        return message.has_coauthors
+    versions = await load_versions(scope.runtime, scope.guild.id, message)
+    return any(version.author_id != message.author_id for version in versions)
 
 
 async def index_new_pages(runtime: Runtime, messages: Iterable[Message]) -> None:

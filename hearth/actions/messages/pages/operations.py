@@ -3,7 +3,12 @@
 from msgspec.structs import replace
 
 from hearth.actions.messages.edit import send_edit
-from hearth.actions.messages.pages.index import build_entry, load_versions, sync_entry
+from hearth.actions.messages.pages.index import (
+    build_entry,
+    is_shared_work,
+    load_versions,
+    sync_entry,
+)
 from hearth.actions.messages.render import (
     fetch_message,
     get_referenced_message,
@@ -31,10 +36,10 @@ from hearth.core.messages.pages import (
     PageSummaryObject,
     PageVersionObject,
     SharedPage,
-    has_coauthors,
     version_object,
 )
 from hearth.core.operations import operation
+from hearth.core.patch import FieldChange
 from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
 from hearth.runtime.rollback import best_effort
@@ -70,6 +75,15 @@ async def put_page(scope: MessageScope, message_id: int, body: PageForm) -> Mess
     rendered = await send_edit(scope, message, after)
     with best_effort("page index"):  # A retry or the next edit writes it too.
         await scope.runtime.write([build_entry(guild_id, after)])
+    if {*role_ids} != {*page.role_ids}:
+        changes = [
+            FieldChange("page", None, str(message_id)),
+            FieldChange("role_ids", [*map(str, page.role_ids)], [*map(str, role_ids)]),
+        ]
+        options = {"channel_id": str(scope.channel.id), "message_id": str(message_id)}
+        draft = AuditDraft(AuditAction.GUILD_UPDATE, guild_id, changes, options)
+        with best_effort("audit entry"):
+            await scope.write_audit(draft)
     return rendered
 
 
@@ -78,12 +92,13 @@ async def put_page(scope: MessageScope, message_id: int, body: PageForm) -> Mess
 async def delete_page(scope: MessageScope, message_id: int) -> MessageObject:
     """Turn your page back into an ordinary message, and erase its versions.
 
-    A page that others have edited stays one, or their words would appear as yours.
+    A page that others have edited stays one, or their words would be lost or appear as yours.
     """
     guild_id = scope.guild.id
+    is_shared = await is_shared_work(scope, await load_message(scope, message_id))
     message = await _load_changeable(scope, message_id)
     _require_own_text(scope, message)
-    if message.page is not None and has_coauthors(message.page, message.author_id):
+    if is_shared or message.has_coauthors:
         raise ApiError(PAGE_HAS_COAUTHORS)
     rendered = await send_edit(scope, message, replace(message, page=None))
     if message.page is not None:
@@ -133,7 +148,7 @@ async def list_page_versions(scope: MessageScope, message_id: int) -> list[PageV
 # On a crash: docs/develop/side-effects.md lists the exception.
 @operation("DELETE", f"{_PATH}/versions/{{version_id}}", rate=Rate(10, per=10), extension=True)
 async def delete_page_version(scope: MessageScope, message_id: int, version_id: int) -> None:
-    """Erase an earlier version that you saved, or one of your page. Others need MANAGE_MESSAGES."""
+    """Erase an earlier version that you saved. Others need MANAGE_MESSAGES."""
     scope.require_human()
     guild_id, user_id = scope.guild.id, scope.caller.user_id
     message = await fetch_message(scope, message_id)
@@ -143,7 +158,9 @@ async def delete_page_version(scope: MessageScope, message_id: int, version_id: 
     version = next((each for each in versions if each.id == version_id), None)
     if version is None:
         raise ApiError(UNKNOWN_MESSAGE)
-    is_moderating = user_id not in (version.author_id, message.author_id)
+    # After the earlier ones have expired, the oldest version alone may have the work of others.
+    is_inherited = version is versions[0] and user_id != message.author_id
+    is_moderating = user_id != version.author_id or is_inherited
     if is_moderating:
         scope.require(P.MANAGE_MESSAGES)
     record = ErasedMessage(channel_id=version.page_id, id=version.id)

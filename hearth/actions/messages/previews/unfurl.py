@@ -93,13 +93,13 @@ class LinkUnfurler:
         """Start fetching a message's missing previews and embed images in the background."""
         urls = [url for url in missing_previews(message) if not self._is_internal_url(url)]
         image_urls = [url for url in missing_images(message) if not self._is_internal_url(url)]
-        if not (urls or image_urls) or self._is_full(message.author_id):
+        if not (urls or image_urls) or self._is_full(message.writer_id):
             return
         if not self._can_embed(aggregate, message):
             return
-        self.pending[message.author_id] += 1
+        self.pending[message.writer_id] += 1
         work = self._unfurl(aggregate, message, urls, image_urls)
-        with on_behalf_of(message.author_id, aggregate.id):
+        with on_behalf_of(message.writer_id, aggregate.id):
             self._runtime.tasks.start(work, name=f"previews-{message.id}")
 
     async def fetch_image(self, url: str, author_id: int) -> bytes | None:
@@ -141,7 +141,7 @@ class LinkUnfurler:
         self, aggregate: Aggregate, message: Message, urls: list[str], image_urls: list[str]
     ) -> None:
         try:
-            reads = (self._get_preview(url, message.author_id) for url in (*urls, *image_urls))
+            reads = (self._get_preview(url, message.writer_id) for url in (*urls, *image_urls))
             found = [
                 preview and self._with_new_file_ids(preview)
                 for preview in await asyncio.gather(*reads)
@@ -159,7 +159,7 @@ class LinkUnfurler:
             if previews or images:
                 await self._attach_previews(message, previews, images)
         finally:
-            self.pending -= Counter([message.author_id])
+            self.pending -= Counter([message.writer_id])
 
     async def _fits_storage_quota(
         self, aggregate: Aggregate, message: Message, files: list[Attachment]

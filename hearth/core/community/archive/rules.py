@@ -45,8 +45,7 @@ def has_consent(channel: Channel, choice: str | None, *, in_public: bool) -> boo
 def contributor_ids(message: Message) -> tuple[int, ...]:
     """Return everyone who must agree. A response can repeat its command's user and target."""
     invoker_ids = message.interaction.user_ids if message.interaction else ()
-    editor_ids = message.page.editor_ids if message.page else ()
-    return message.author_id, *invoker_ids, *editor_ids
+    return message.author_id, *invoker_ids, *message.editor_ids
 
 
 def sponsor_ids(message: Message, snapshot: Snapshot) -> list[int] | None:

@@ -76,7 +76,7 @@ class AuthorClaim(Struct, frozen=True, gc=False, kw_only=True):
 
 
 class AuthorReassignment(Struct, frozen=True, gc=False, array_like=True):
-    """An imported author whom a claim has replaced in a message: as its author, or in mentions."""
+    """An imported author whom a claim has replaced in a message: as author, editor or mention."""
 
     author_id: int
     user_id: int

@@ -82,6 +82,7 @@ export const audit = texts("audit", {
       updated: "{by} changed a role menu in {channel}",
       deleted: "{by} removed a role menu in {channel}",
     },
+    pageEditors: "{by} changed who can edit a shared page in {channel}",
     guide: "{by} updated the community guide",
     rules: "{by} updated the rules",
     welcome: "{by} changed the welcome screen",

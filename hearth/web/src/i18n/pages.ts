@@ -6,6 +6,8 @@ export const pages = texts("pages", {
   editedBy: "Last edited by {name}",
   edit: "Edit",
   history: "History",
+  onWeb:
+    "This page is hidden on the web if one of its editors opts out or loses their account. To show it again, restore a version from before their first edit.",
   share: {
     create: "Make shared page",
     change: "Page editors",
@@ -34,7 +36,7 @@ export const pages = texts("pages", {
   conflict: {
     title: "{name} changed this page while you were editing",
     merge: "Add their changes",
-    overlap: "You both changed the same lines. Copy what you want to keep into your text.",
+    overlap: "You both changed the same passage. Copy what you want to keep into your text.",
     keep: "Continue with my text",
   },
   reply: {

@@ -160,3 +160,19 @@ async def test_a_message_that_is_due_while_disconnected_never_crosses(it):
     await it.app.run_job(send_due_messages)
     await it.connect()
     assert (await it.texts(), it.discord.texts()) == (["plan"], [])
+
+
+@pytest.mark.parametrize("objection", ["none", "opt-out", "ban"])
+async def test_a_page_crosses_only_if_its_editors_may(it, objection):
+    sent = await it.call("create_message", {"content": "a"}, channel_id=TALK)
+    at = {"channel_id": TALK, "message_id": int(sent["id"])}
+    page = (await it.call("put_page", {"role_ids": [OLD]}, **at))["page"]
+    await it.settle()
+    if objection == "opt-out":
+        await choose(it, False)
+    edit = {"content": "b" * 4000, "page_version_id": page["version_id"]}
+    await it.call("update_message", edit, BOB, **at)
+    if objection == "ban":
+        await it.call("ban_user_from_guild", {}, user_id=BOB)
+    await it.settle()
+    assert ("bbb" in str(it.discord.texts())) == (objection == "none")

@@ -129,7 +129,7 @@ export function actionsOf(message: Message, of: Channel): MessageActions {
       say((await saveOnce(message)) ? words.saved : words.alreadySaved);
     });
   }
-  if ((own || may(channel, "MANAGE_MESSAGES")) && !UNDELETABLE.has(message.type)) {
+  if (((own && !message.page?.has_coauthors) || may(channel, "MANAGE_MESSAGES")) && !UNDELETABLE.has(message.type)) {
     found.remove = (event) => (event?.shiftKey ? removeSoon([message]) : attemptDelete(message));
     if (open && written && message.content && (message.embeds.length || hidesEmbeds(message))) found.embeds = () => void attempt(() => actions.showEmbeds(message, hidesEmbeds(message)));
   }

@@ -22,7 +22,7 @@ export const ACTIONS: [value: string, text: string][] = ORDER.map((type) => [Str
 const NOTHING = new Set<string>([text.no, text.noColour, text.off, text.unlimited]);
 /** Whole settings for newcomers, and changes that the sentence says already. */
 const WHOLE = /^(member_verification|welcome_(screen|message)|prompts|default_channel_ids|new_member_actions|resource_channels|target_user_ids|in_raid_queue|application_status)$/;
-const SILENT = new Set(["type", "uses", "inviter_id", "flags", "code", "id", "format_type", "entity_type", "privacy_level", "token_replaced", "feed", "application_id", "flagged", "note_id", "restored", "event_type", "trigger_type", "report", "appeal", "imported_author", "banned_author", "proof", "personal_link", "imported_messages", "role_menu", "export"]);
+const SILENT = new Set(["type", "uses", "inviter_id", "flags", "code", "id", "format_type", "entity_type", "privacy_level", "token_replaced", "feed", "application_id", "flagged", "note_id", "restored", "event_type", "trigger_type", "report", "appeal", "imported_author", "banned_author", "proof", "personal_link", "imported_messages", "role_menu", "page", "export"]);
 
 /** Return who made an entry that has no user. The server's `sso_groups.py` writes these reasons. */
 export const systemActorOf = (entry: Pick<AuditEntry, "reason">): string => (/^(A|No) single sign-on group /.test(entry.reason ?? "") ? text.sso : text.operator);
@@ -73,6 +73,7 @@ export function deedOf<By extends Parameters<Deeds["community"]>[0]["by"]>(entry
     case 1:
       if (value(entry, "export", "new_value")) return deeds.exported({ by });
       if (entry.changes?.[0]?.key === "role_menu") return deeds.roleMenu[entry.changes[0].new_value as keyof Deeds["roleMenu"]]({ by, channel: where });
+      if (entry.changes?.[0]?.key === "page") return deeds.pageEditors({ by, channel: where });
       if (value(entry, "member_verification", "new_value")) return deeds.rules({ by });
       if (value(entry, "welcome_screen", "new_value")) return deeds.welcome({ by });
       return deeds.community({ by });

@@ -20,9 +20,6 @@ const [serverConfig, setServerConfig] = createSignal(DEFAULTS, {
 });
 export { serverConfig };
 
-/** The server's `MAX_MESSAGE_LENGTH`, which a shared page may always reach. */
-export const MAX_PAGE_LENGTH = 16_000;
-
 /** Return a message's maximum length. An edit may keep the length of the `previous` text. */
 export const maxMessageLength = (previous = ""): number =>
   Math.max(serverConfig().limits.message_length, Array.from(previous).length);

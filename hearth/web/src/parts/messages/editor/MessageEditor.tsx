@@ -18,7 +18,7 @@ import { attemptDelete } from "../messageMenu.ts";
 import { Editor } from "./Editor.tsx";
 import styles from "./MessageEditor.module.css";
 import type { EditorModel } from "./model.ts";
-import { MAX_PAGE_LENGTH, maxMessageLength } from "../../../store/shell/serverConfig.ts";
+import { maxMessageLength } from "../../../store/shell/serverConfig.ts";
 import { noteWriting, sawNotice } from "../../../store/community/notice.ts";
 import { EditedFiles } from "./EditedFiles.tsx";
 import { rescueOrphanedEdits } from "./orphanedEdits.ts";
@@ -77,7 +77,7 @@ export function MessageEditor(props: { message: Message; onDone: () => void }): 
     const converts = emoticons() && convertEmoticons(original) === original;
     const content = (converts ? convertEmoticons(text()) : text()).trim();
     const count = Array.from(content).length;
-    const limit = message.page ? MAX_PAGE_LENGTH : maxMessageLength(message.content);
+    const limit = maxMessageLength(message.content);
     if (count > limit) return say(composer.tooLong({ count, limit }), true);
     const submitted = unsaved();
     attempted.add(id);

@@ -6,7 +6,7 @@ import type { PageVersionObject } from "../../../core/api/schema.ts";
 import type { Id, Message } from "../../../core/api/types.ts";
 import { stamp } from "../../../core/time/time.ts";
 import { pages } from "../../../i18n/pages.ts";
-import { channels, may } from "../../../store/guilds/channels.ts";
+import { channels, may, publicChannel } from "../../../store/guilds/channels.ts";
 import { nameIn } from "../../../store/guilds/guilds.ts";
 import { today } from "../../../store/time/clock.ts";
 import { myId } from "../../../store/users/session.ts";
@@ -48,7 +48,8 @@ export default function PageHistory(props: { message: Message; onClose: () => vo
     return id === currentId() ? text.current({ version }) : version;
   };
   const canDelete = (version: PageVersionObject) =>
-    [version.author_id, message.author.id].includes(myId()) || may(channel, "MANAGE_MESSAGES");
+    (version.author_id === myId() && (version !== versions().at(-1) || message.author.id === myId())) ||
+    may(channel, "MANAGE_MESSAGES");
 
   async function restore(version: PageVersionObject): Promise<void> {
     // The server knows whether this text was written in public.
@@ -111,6 +112,9 @@ export default function PageHistory(props: { message: Message; onClose: () => vo
           </Show>
         )}
       </Loaded>
+      <Show when={publicChannel(channel)}>
+        <p class="soft small">{pages.onWeb}</p>
+      </Show>
     </Dialog>
   );
 }

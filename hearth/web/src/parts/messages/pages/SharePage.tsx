@@ -3,6 +3,7 @@ import { createSignal, For, type JSX, Show } from "solid-js";
 import { sharePage, unsharePage } from "../../../actions/messages/pages.ts";
 import type { Id, Message } from "../../../core/api/types.ts";
 import { pages } from "../../../i18n/pages.ts";
+import { channels, publicChannel } from "../../../store/guilds/channels.ts";
 import { rolesOf } from "../../../store/guilds/guilds.ts";
 import { myId } from "../../../store/users/session.ts";
 import { Button } from "../../../ui/Button.tsx";
@@ -65,6 +66,9 @@ export default function SharePage(props: { guildId: Id; message: Message; onClos
       </div>
       <Show when={!page}>
         <p class="soft small">{text.stays}</p>
+      </Show>
+      <Show when={publicChannel(channels[message.channel_id])}>
+        <p class="soft small">{pages.onWeb}</p>
       </Show>
       <Show when={form.error()}>
         <p class="bad" role="alert">

@@ -3,7 +3,7 @@ import { type Accessor, createEffect, createSignal, on } from "solid-js";
 import { listPages } from "../../../actions/messages/pages.ts";
 import type { PageSummaryObject } from "../../../core/api/schema.ts";
 import type { Channel } from "../../../core/api/types.ts";
-import { channels } from "../../../store/guilds/channels.ts";
+import { channels, isAgeRestricted } from "../../../store/guilds/channels.ts";
 
 /** Return the pages that fit a channel. They load again each time that the user starts to type a command. */
 export function createCannedReplies(channel: Channel, isTyping: Accessor<boolean>): Accessor<PageSummaryObject[]> {
@@ -15,8 +15,7 @@ export function createCannedReplies(channel: Channel, isTyping: Accessor<boolean
       if (typing && guildId) listPages(guildId).then(setPages, () => {});
     }),
   );
-  const isAgeRestricted = () => channels[channel.id]?.nsfw || channels[channel.parent_id ?? ""]?.nsfw;
-  return () => pages().filter((page) => !page.age_restricted || isAgeRestricted());
+  return () => pages().filter((page) => !page.age_restricted || isAgeRestricted(channels[channel.id]));
 }
 
 /** Return the pages whose title has all the typed words. Titles that start with them come first. */
