@@ -298,12 +298,13 @@ OUTLASTS_ACCOUNTS = {
     "threads go with a purge, the rest belongs to the community": "channels",
     "goes when its step has run": "outbox",
     "goes with its message": "attachments",
+    "a purge erases the person's versions, and passes their pages on": "pages page_versions",
     "belongs to the community": "guilds roles emojis stickers sounds webhooks invites"
     " invite_targets vanity_addresses welcomes role_menus automod_rules scheduled_events templates"
     " bridged_channels feeds",
     "belongs to the operator": "operator_log alerts imports origins",
     "has no text of people": "imported_things objections retention_rules bridge_pairs receipts"
-    " bridge_titles owner_actions",
+    " bridge_titles owner_actions message_locations",
 }
 """Why a table with text needs no foreign key that deletes its rows with an account."""
 
@@ -329,7 +330,7 @@ STAGE_START STAGE_END STAGE_TOPIC AUTO_MODERATION_ACTION
 NO_TEXT = """
 RECIPIENT_ADD RECIPIENT_REMOVE CALL CHANNEL_ICON_CHANGE CHANNEL_PINNED_MESSAGE USER_JOIN GUILD_BOOST
 THREAD_STARTER_MESSAGE STAGE_SPEAKER GUILD_INCIDENT_ALERT_MODE_ENABLED GUILD_INCIDENT_REPORT_RAID
-GUILD_INCIDENT_ALERT_MODE_DISABLED GUILD_INCIDENT_REPORT_FALSE_ALARM
+GUILD_INCIDENT_ALERT_MODE_DISABLED GUILD_INCIDENT_REPORT_FALSE_ALARM MESSAGES_MOVED
 """
 
 

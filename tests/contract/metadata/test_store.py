@@ -174,6 +174,8 @@ async def test_saving_a_record_again_replaces_it(populated: SqlMetadataStore) ->
         replace(entities.former_address, session_id=None),
         replace(entities.login_code, device=None, approved=False),
         replace(entities.kept_restriction, name="Tea"),
+        replace(entities.page_entry, title=None),
+        replace(entities.page_version, public=False),
     ]
     await populated.commit(changed, [])
     kinds = {type(entity) for entity in changed}
