@@ -1,6 +1,6 @@
 import { expect, test, vi } from "vitest";
 import type { Message } from "../../core/api/types.ts";
-import { saveTranscript } from "./transcript.ts";
+import { saveTranscript, transcribe } from "./transcript.ts";
 
 const { request, saveFile } = vi.hoisted(() => ({ request: vi.fn(), saveFile: vi.fn() }));
 vi.mock("../../api/client.ts", () => ({ request }));
@@ -34,4 +34,9 @@ test("a transcript has every message in order, with names, times and file names"
     "    File: build.log",
   ]);
   expect(lines.filter((line) => /^ +m\d/.test(line))).toEqual(all.slice(1).map(({ content }) => `    ${content}`));
+});
+
+test("a forward doesn't pass for its sender's words", () => {
+  const forward = message(1, { content: "", message_snapshots: [{ message: { content: "An insult" } }] });
+  expect(transcribe(forward, undefined)).toContain("    [Forwarded]\n    An insult\n");
 });

@@ -2,6 +2,7 @@
 import { readHistory } from "../../actions/messages/history.ts";
 import type { Channel, Id, Message } from "../../core/api/types.ts";
 import { textOf } from "../../core/bots/components.ts";
+import { copies } from "../../i18n/copies.ts";
 import { threads } from "../../i18n/threads.ts";
 import { channelName } from "../../store/guilds/channels.ts";
 import { authorName } from "../../store/guilds/guilds.ts";
@@ -36,10 +37,12 @@ function contentOf(message: Message, guildId: Id | undefined): string[] {
     ...(shown.poll?.answers ?? []).map((answer) => `- ${answer.poll_media.text ?? ""}`),
   ];
   const lines = [
+    // Otherwise a forwarded insult would read as the words of the member who reported it.
+    ...(message.message_snapshots?.length ? [`[${copies.forward.mark}]`] : []),
     ...texts.flatMap((source) => (source ? withNames(source, shown, guildId) : [])),
     ...shown.attachments.map((file) => text.file({ name: file.title ?? file.filename })),
   ];
-  const isSystem = ![0, 19, 20, 23].includes(message.type);
+  const isSystem = message.moved || ![0, 19, 20, 23].includes(message.type);
   return isSystem || !lines.length ? [summary] : lines;
 }
 
