@@ -14,6 +14,7 @@ import { common as text } from "./i18n/common.ts";
 import { refusals } from "./i18n/refusals.ts";
 import { LoadStatus, Placeholder } from "./parts/shell/LoadStatus.tsx";
 import { land, landingPath } from "./parts/shell/landing.ts";
+import { leaveForPublicPage } from "./parts/shell/publicPage.ts";
 import { watchUpdates } from "./parts/shell/update.ts";
 import { Authorize, CodeLogin, Console, Entry, entryOf, Invite, isOpen, MailPage, Move, Recover, Settings, Setup, Sso, TalkButton, Trust, UseTemplate, VoiceCheck, Welcome } from "./routes.ts";
 import { awaited, setAwaited, wanted } from "./store/oauth/awaited.ts";
@@ -193,9 +194,7 @@ function start(): void {
   guardShifts();
   unlockEffectsOnGesture();
   resume();
-  // The server names the archive's page if the address leads to something public.
-  const publicPage = document.querySelector<HTMLMetaElement>("meta[name=public-page]")?.content;
-  if (publicPage && session.phase === "out") return location.replace(publicPage);
+  if (leaveForPublicPage()) return;
   keepStatus();
   createRoot(watchAccount);
   createRoot(() => rejoinAfterReload({ isApp: isApp() }));

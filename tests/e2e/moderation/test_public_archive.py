@@ -38,7 +38,7 @@ async def test_writers_see_that_a_channel_is_public(server, browser, clients):
     await inspector.look(page, "notice")
     await api.put(f"/users/@me/archive-consents/{guild}", {"choice": "all"})
     await expect(notice).to_contain_text("Anyone can read")
-    await _join_from_post(server, browser, inspector, guild, forum, post)
+    await _join_from_post(server, browser, api, inspector, guild, forum, post)
     for enabled in (False, True):
         server.admin_call("change_server_settings", {"values": {"archive.enabled": enabled}})
         await expect(notice).to_have_count(int(enabled))
@@ -50,7 +50,7 @@ async def test_writers_see_that_a_channel_is_public(server, browser, clients):
     assert ann.faults == inspector.faults == []
 
 
-async def _join_from_post(server, browser, inspector, guild, forum, post):
+async def _join_from_post(server, browser, api, inspector, guild, forum, post):
     """Read a post in the client's look, sign up, and arrive in it. So does a member."""
     page, url = await browser.new_page(), f"{server.url}/archive/{forum}/{post}"
     await page.goto(f"{server.url}/channels/{guild}/{post}")
@@ -67,4 +67,8 @@ async def _join_from_post(server, browser, inspector, guild, forum, post):
     await page.get_by_role("link", name="Join").click()
     await page.get_by_role("button", name="Open").click()
     await expect(page).to_have_url(re.compile(f"/channels/.*/{post}$"))
+    (reader,) = (await api.get(f"/guilds/{guild}/members/search?query=reader")).body
+    await api.delete(f"/guilds/{guild}/members/{reader['user']['id']}")
+    await page.goto(f"{server.url}/channels/{guild}/{post}")
+    await expect(page).to_have_url(url)  # An account alone doesn't open the post in the app.
     await page.close()
