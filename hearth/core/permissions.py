@@ -412,7 +412,7 @@ def resolve_permissions(
 
         # Checked before the timeout, so that moderators who are timed out still see the thread.
         private = kind == _PRIVATE_THREAD and not bits & _MANAGE_THREADS
-        if private and not snapshot.has_joined(user_id, channel.id):
+        if private and not _is_admitted(snapshot, user_id, channel):
             if trace is not None:
                 trace.append(
                     PermissionStep(
@@ -456,20 +456,38 @@ def resolve_permissions(
 
     until_ms = member.communication_disabled_until_ms
     if until_ms is not None and until_ms > wall_ms:
-        bits &= _TIMED_OUT
+        retained = _TIMED_OUT | (_SEND if may_answer(snapshot, user_id, channel) else 0)
+        bits &= retained
         if trace is not None:
             trace.append(
-                PermissionStep(PermissionRule.TIMEOUT, user_id, 0, ALL_PERMISSIONS & ~_TIMED_OUT)
+                PermissionStep(PermissionRule.TIMEOUT, user_id, 0, ALL_PERMISSIONS & ~retained)
             )
     if member.holds:
         # Changing the nickname is how a member lifts an automod hold.
         retained = _TIMED_OUT | (P.CHANGE_NICKNAME if member.holds == Hold.AUTOMOD else 0)
+        retained |= _SEND if may_answer(snapshot, user_id, channel) else 0
         bits &= retained
         if trace is not None:
             trace.append(
                 PermissionStep(PermissionRule.HELD, user_id, 0, ALL_PERMISSIONS & ~retained)
             )
     return bits
+
+
+def _is_admitted(snapshot: Snapshot, user_id: int, channel: Channel) -> bool:
+    thread = snapshot.thread(channel.id)
+    return thread is not None and thread.admits(user_id)
+
+
+def may_answer(snapshot: Snapshot, user_id: int, channel: Channel | None) -> bool:
+    """Return whether a channel is a user's open request, in which a moderator has replied.
+
+    No sanction keeps them from writing there. Archiving the request ends that.
+    """
+    if channel is None or not channel.contact or channel.owner_id != user_id:
+        return False
+    thread = snapshot.threads.get(channel.id)
+    return thread is not None and thread.is_replied
 
 
 def is_read_only(snapshot: Snapshot, member: Member, wall_ms: int) -> bool:

@@ -14,7 +14,7 @@ from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.models import Message
 from hearth.core.operations import SYSTEM, operation
 from hearth.core.permissions import P
-from hearth.core.threads.access import can_view_channel
+from hearth.core.threads.access import can_view_channel, can_view_private_threads
 from hearth.core.threads.events import ThreadMembersUpdate, ThreadUpdate
 from hearth.core.threads.models import PINNED, Thread, ThreadMember
 from hearth.runtime.dispatch import dispatch
@@ -49,8 +49,6 @@ def can_invite(scope: ChannelScope, thread: Channel) -> bool:
         return True
     if scope.member is None:  # Webhooks and interaction responses cannot add members.
         return False
-    if thread.contact:
-        return scope.has_permission(P.MANAGE_THREADS)
     return (
         thread.invitable
         or thread.owner_id == scope.caller.user_id
@@ -62,8 +60,7 @@ async def users_added_by(scope: ChannelScope, thread: Channel, message: Message)
     """Return the author and the mentioned users who are eligible to join the thread."""
     snapshot = scope.snapshot
     candidates = [message.author_id] if scope.member is not None else []
-    # A request to the moderators often names the one person who must not read it.
-    if can_invite(scope, thread) and not thread.contact:
+    if can_invite(scope, thread):
         # A reply must not bring back someone who was removed from a private thread.
         private = thread.type == ChannelType.PRIVATE_THREAD
         candidates += [i for i in message.mentions if not private or f"{i}>" in message.text]
@@ -79,7 +76,10 @@ async def users_added_by(scope: ChannelScope, thread: Channel, message: Message)
 def eligible_thread_members(
     snapshot: Snapshot, thread: Channel, user_ids: Iterable[int]
 ) -> list[int]:
-    """Return those users who see the channel of a thread and have not joined the thread."""
+    """Return those users who see the channel of a thread and have not joined the thread.
+
+    A request to the moderators takes only them and its owner.
+    """
     parent = snapshot.channels[thread.parent_id or 0]
     cached = snapshot.thread(thread.id)
     return [
@@ -88,6 +88,11 @@ def eligible_thread_members(
         if (cached is None or user_id not in cached.members)
         and (member := snapshot.members.get(user_id)) is not None
         and can_view_channel(snapshot, member, parent)
+        and (
+            not thread.contact
+            or user_id == thread.owner_id
+            or can_view_private_threads(snapshot, member, parent)
+        )
     ]
 
 

@@ -40,7 +40,7 @@ REQUEST_RATE = Rate(3, per=3600)
 MAX_OPEN_PER_MEMBER = 2
 
 MAX_OPEN_PER_GUILD = 200
-"""Well below the limit of active threads, so that it never archives a request."""
+"""Members with open requests. Counting threads would let one member fill it by reopening theirs."""
 
 MAX_OPEN_FOR_HELD = 50
 """Members who haven't been let in get no further than this, so a raid leaves room for others."""
@@ -157,6 +157,6 @@ def _require_room(snapshot: Snapshot, member: Member) -> None:
     if owner_ids.count(member.user_id) >= MAX_OPEN_PER_MEMBER:
         text = "You have too many open requests. Wait until the moderators close one."
         raise invalid_form((("content",), "CONTACT_MAX_OPEN", text))
-    if len(owner_ids) >= (MAX_OPEN_FOR_HELD if member.holds else MAX_OPEN_PER_GUILD):
+    if len({*owner_ids}) >= (MAX_OPEN_FOR_HELD if member.holds else MAX_OPEN_PER_GUILD):
         text = "The moderators have too many open requests. Try again later."
         raise invalid_form((("content",), "CONTACT_BUSY", text))

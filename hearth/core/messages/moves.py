@@ -170,4 +170,5 @@ def adds_readers(snapshot: Snapshot, *, source: Channel, target: Channel) -> boo
     source_thread, target_thread = snapshot.thread(source.id), snapshot.thread(target.id)
     if source_thread is None or target_thread is None:
         return True
-    return not target_thread.members.keys() <= source_thread.members.keys()
+    readers = filter(target_thread.admits, target_thread.members)
+    return not all(map(source_thread.admits, readers))

@@ -59,7 +59,7 @@ def visible_threads(snapshot: Snapshot, member: Member, threads: Iterable[Thread
     capped = snapshot.sponsor_id(member.user_id) is not None
     for thread in threads:
         channel = thread.channel
-        key = channel.parent_id, channel.type == _PRIVATE and member.user_id not in thread.members
+        key = channel.parent_id, channel.type == _PRIVATE and not thread.admits(member.user_id)
         if capped or key not in access_cache:
             access_cache[key] = channel.parent_id in snapshot.channels and can_view_channel(
                 snapshot, member, channel

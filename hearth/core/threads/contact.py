@@ -1,7 +1,7 @@
 """Contacting the moderators: a member's request is a private thread with `Channel.contact`.
 
-The moderators aren't added to it. They see it through MANAGE_THREADS, so access follows their role,
-however many have it and whenever they get it.
+The moderators see it only through MANAGE_THREADS, even after they have joined it. So access follows
+their role, however many have it and whenever they get or lose it.
 """
 
 from typing import Literal

@@ -75,6 +75,15 @@ class Thread(Struct, frozen=True, gc=False, eq=False):
     members: dict[int, ThreadMember]
     count: ThreadCount
 
+    def admits(self, user_id: int) -> bool:
+        """Return whether a user needs no MANAGE_THREADS to see this thread, if it is private.
+
+        A moderator joins a request only to follow it. `_ADMITS` says the same in SQL.
+        """
+        if self.channel.contact and user_id != self.channel.owner_id:
+            return False
+        return user_id in self.members
+
     @property
     def is_replied(self) -> bool:
         """Whether anyone but its author has a reply in a post. `_REPLIED` says the same in SQL."""

@@ -134,7 +134,7 @@ class ThreadEventRouter:
                 viewers.append(cohort)
             else:
                 parts[cohort] = cohort.empty_copy()
-        for session in self._sessions_of(thread.members, guild):
+        for session in self._sessions_of(filter(thread.admits, thread.members), guild):
             own = session.cohort(guild.guild_id)
             if own is not None and (part := parts.get(own)) is not None:
                 part.add(session)

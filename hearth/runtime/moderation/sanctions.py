@@ -19,11 +19,11 @@ from hearth.core.errors import (
 )
 from hearth.core.guilds.members import Hold, Member
 from hearth.core.operations import Operation
-from hearth.core.permissions import P
+from hearth.core.permissions import P, may_answer
 from hearth.runtime.moderation.dm_gate import dm_error
 from hearth.runtime.moderation.paused import WEBHOOK_PAUSED_REASON, is_webhook_paused
 from hearth.runtime.moderation.read_only import sanction_error
-from hearth.runtime.scopes import GuildScope
+from hearth.runtime.scopes import ChannelScope, GuildScope
 
 ALWAYS_ALLOWED = frozenset(
     {
@@ -102,6 +102,10 @@ def _is_harmless(scope: GuildScope, member: Member, error: ErrorSpec, name: str,
         case "request_voice_state":  # Hanging up, or muting oneself.
             state = scope.snapshot.voice_states.get(member.user_id)
             return body.channel_id in (None, state and state.channel_id)
+        case "create_message" if body is None:  # The check before an upload.
+            return False
+        case "create_message" | "trigger_typing_indicator" if isinstance(scope, ChannelScope):
+            return may_answer(scope.snapshot, member.user_id, scope.channel)
         case "delete_thread_member":
             return is_self
         case "update_my_guild_member" | "update_my_nick" | "update_guild_member" if body:

@@ -81,27 +81,64 @@ async def test_the_role_is_told_and_access_follows_it(app):
         assert await can_read(app, thread, CAT) == bool(roles)
 
 
-async def test_only_a_moderator_adds_people_and_never_by_a_mention(app):
+async def test_only_moderators_can_be_added(app):
     thread = await ask(app)
     await set_member(app, CAT, roles=())
-    await app.call("update_channel", BOB, {"invitable": True}, channel_id=thread)
+    place = {"channel_id": thread, "user_id": CAT}
     for who in BOB, ANN:
         await say(app, thread, who, f"It was <@{CAT}>")
-    app.take_events()
-    place = {"channel_id": thread, "user_id": CAT}
-    await app.expect_error(MISSING_PERMISSIONS, "add_thread_member", BOB, **place)
+        app.take_events()
+        await app.expect_error(MISSING_ACCESS, "add_thread_member", who, **place)
+    members = await app.call("list_thread_members", ANN, channel_id=thread)
+    assert {int(member["user_id"]) for member in members} == {ANN, BOB}
+
+
+async def test_a_former_moderator_loses_the_requests_that_they_answered(app):
+    thread = await ask(app)
+    await say(app, thread, CAT)
+    await set_member(app, CAT, roles=())
     assert not await can_read(app, thread, CAT)
-    await app.call("add_thread_member", ANN, **place)
-    assert await can_read(app, thread, CAT)
+    for who, count in (BOB, 1), (CAT, 0):
+        assert len((await call_in_guild(app, "get_active_guild_threads", who))["threads"]) == count
+    await app.call("update_channel", ANN, {"archived": True}, channel_id=thread)
+    for who, ids in (BOB, [thread]), (CAT, []):
+        assert await app.leader.metadata.archived_thread_ids([TEXT], [], who) == ids
+        found = await app.call("thread_search", who, channel_id=TEXT)
+        assert [int(each["id"]) for each in found["threads"]] == ids
 
 
 @pytest.mark.parametrize("kind", ["timeout", *HOLDS, "unverified"])
-async def test_a_restricted_member_asks_and_reads_but_cannot_chat(app, kind):
+async def test_a_restricted_member_asks_and_answers_but_cannot_chat(app, kind):
+    body = {"name": "Chat", "type": 11}
+    ordinary = int((await app.call("create_thread", BOB, body, channel_id=TEXT))["id"])
+    await say(app, ordinary, ANN)
     await sanction(app, kind)
     thread = await ask(app)
     assert await can_read(app, thread, BOB)
-    with pytest.raises(ApiError):
-        await say(app, thread, BOB)
+
+    async def assert_refused(channel_id, **fields):
+        await app.run_job(unread.step)
+        with pytest.raises(ApiError) as caught:
+            await app.call("create_message", BOB, {"content": "x", **fields}, channel_id=channel_id)
+        assert caught.value.error.status == 403
+
+    await assert_refused(thread)
+    await say(app, thread, ANN, "Who is it?")
+    await assert_refused(thread, embeds=[{"title": "Not text"}])
+    await assert_refused(ordinary)
+    await say(app, thread, BOB)
+    await app.call("update_channel", ANN, {"archived": True}, channel_id=thread)
+    await assert_refused(thread)
+
+
+async def test_a_timed_out_moderator_cannot_answer_a_request(app):
+    thread = await ask(app)
+    await say(app, thread, CAT)
+    await app.run_job(unread.step)
+    await set_member(app, CAT, communication_disabled_until_ms=app.leader.wall_ms() + 3_600_000)
+    app.take_events()
+    body = {"content": "x"}
+    await app.expect_error(MISSING_PERMISSIONS, "create_message", CAT, body, channel_id=thread)
 
 
 async def test_automod_lets_a_member_quote_an_insult(app):
@@ -117,14 +154,15 @@ async def test_limits(app, monkeypatch):
     await app.expect_error(EMPTY_MESSAGE, "contact_moderators", BOB, blank, channel_id=TEXT)
     threads = [await ask(app) for _ in range(contact.MAX_OPEN_PER_MEMBER)]
     assert await refusal(app) == "CONTACT_MAX_OPEN"
-    monkeypatch.setattr(contact, "MAX_OPEN_FOR_HELD", 2)
-    monkeypatch.setattr(contact, "MAX_OPEN_PER_GUILD", 3)
+    monkeypatch.setattr(contact, "MAX_OPEN_FOR_HELD", 1)
+    monkeypatch.setattr(contact, "MAX_OPEN_PER_GUILD", 2)
     await set_member(app, CAT, holds=HOLDS["queue"])
     assert await refusal(app, CAT) == "CONTACT_BUSY"
     await ask(app, ANN)
     assert await refusal(app, ANN) == "CONTACT_BUSY"
     for thread in threads:
         await app.call("update_channel", ANN, {"archived": True}, channel_id=thread)
+    monkeypatch.setattr(contact, "MAX_OPEN_PER_GUILD", 3)
     await ask(app)
     with pytest.raises(ApiError) as caught:
         await ask(app)

@@ -53,3 +53,19 @@ async def test_private_threads_come_and_go_with_manage_threads(guild_env: GuildE
     synced = await robot.event("THREAD_LIST_SYNC")
     assert (synced["threads"], synced["channel_ids"]) == ([], [str(guild_env.channel)])
     assert (await user.event("THREAD_DELETE"))["id"] == created.body["id"]
+
+
+async def test_a_request_to_the_moderators_follows_the_role(guild_env: GuildEnv) -> None:
+    ann, bob, guild = guild_env.ann, guild_env.bob, f"/guilds/{guild_env.guild}"
+    channel = f"/channels/{guild_env.channel}"
+    role = (await ann.post(f"{guild}/roles", {"permissions": str(1 << 34)})).body["id"]
+    await ann.put(f"{guild}/members/{bob.id}/roles/{role}")
+    await ann.put(f"{guild}/contact", {"channel_id": guild_env.channel, "role_id": role})
+    thread = (await ann.post(f"{channel}/contact", {"name": "t", "content": "Help"})).body["id"]
+    assert (await bob.post(f"/channels/{thread}/messages", {"content": "Yes?"})).status == 200
+    gateway = await bob.connect()
+    await ann.delete(f"{guild}/members/{bob.id}/roles/{role}")
+    assert (await gateway.event("THREAD_DELETE"))["id"] == thread
+    await ann.post(f"/channels/{thread}/messages", {"content": "Secret"})
+    await ann.post(f"{channel}/messages", {"content": "Open"})
+    assert (await gateway.event("MESSAGE_CREATE"))["content"] == "Open"

@@ -126,7 +126,7 @@ class UndoDraft:
         if channel is None or not scope.has_message_access(channel):
             bits &= ~P.MANAGE_MESSAGES
         private = thread is not None and thread.channel.type == ChannelType.PRIVATE_THREAD
-        if thread and private and scope.caller.user_id not in thread.members:
+        if thread and private and not thread.admits(scope.caller.user_id):
             return bits if bits & P.MANAGE_THREADS else 0
         return bits
 

@@ -25,7 +25,10 @@ THREAD_COUNTS = Table(
 HAS_TAG = "replace(replace(applied_tags, '[', ','), ']', ',') LIKE ?"
 """Its parameter is `%,ID,%`."""
 
-_JOINED = "EXISTS (SELECT 1 FROM thread_members WHERE thread_id = channels.id AND user_id = ?)"
+_ADMITS = (
+    "EXISTS (SELECT 1 FROM thread_members WHERE thread_id = channels.id AND user_id = ?"
+    " AND (channels.contact = 0 OR user_id = channels.owner_id))"
+)
 _LAST_ID = "coalesce((SELECT last_id FROM thread_counts WHERE thread_id = channels.id), 0)"
 _SENT_AFTER = "id IN (SELECT thread_id FROM thread_counts WHERE last_id > ?)"
 _REPLIED = (
@@ -71,8 +74,8 @@ def _filter_sql(connection: SqlConnection, criteria: ThreadFilter) -> tuple[str,
         conditions.append("type = 12" if criteria.private else "type <> 12")
     filters: list[tuple[str, Value]] = [
         ("parent_id = ?", criteria.parent_id),
-        (f"(type <> 12 OR {_JOINED})", criteria.member_id),
-        (f"(type <> 12 OR {_JOINED})", criteria.sponsor_id),
+        (f"(type <> 12 OR {_ADMITS})", criteria.member_id),
+        (f"(type <> 12 OR {_ADMITS})", criteria.sponsor_id),
         ("archived = ?", None if criteria.archived is None else int(criteria.archived)),
         ("archive_changed_ms < ?", criteria.archived_before_ms),
         ("id < ?", criteria.before),
@@ -214,7 +217,7 @@ class ThreadQueries(BaseQueries):
             is_moderated, moderated_parameter = connection.in_condition("+parent_id", moderated)
             source = (
                 f"FROM channels WHERE {below} AND archived = 1 AND NOT {IS_DELETED}"
-                f" AND (type <> 12 OR {is_moderated} OR {_JOINED})"
+                f" AND (type <> 12 OR {is_moderated} OR {_ADMITS})"
             )
             parameters = (parent_parameter, moderated_parameter, user_id)
             return [row[0] for row in connection.bulk(["id"], source, parameters)]

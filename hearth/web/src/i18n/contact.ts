@@ -3,7 +3,7 @@ import { texts } from "./index.ts";
 
 export const contact = texts("contact", {
   intro: "This opens a private thread. Only you and the moderators of {name} can read it.",
-  readOnly: "You can read their reply there, but you can't write more while you're restricted. Include everything now.",
+  readOnly: "While you're restricted, you can write more there only after a moderator has replied.",
   subject: "Subject",
   message: "Message",
   send: "Send",

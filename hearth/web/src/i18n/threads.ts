@@ -47,7 +47,7 @@ export const threads = texts("threads", {
   messages: { one: "{count} message", other: "{count} messages" },
   startedBy: "Started by {name}",
   private: "Private",
-  contactHint: "A private request to the moderators. Mentioning someone doesn't add them.",
+  contactHint: "A private request. Only its author and the moderators can read it.",
   privateHint: "Visible to moderators and to people who are added or mentioned.",
   invitable: "Members can add people",
   marks: { locked: "Locked", pinned: "Pinned", unread: "Unread" },

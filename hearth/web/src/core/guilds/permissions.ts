@@ -72,7 +72,7 @@ export interface World {
   channel(id: Id): Place | undefined;
 }
 
-export type Place = Pick<Channel, "id" | "type" | "parent_id" | "owner_id" | "permission_overwrites" | "member">;
+export type Place = Pick<Channel, "id" | "type" | "parent_id" | "owner_id" | "permission_overwrites" | "member" | "contact" | "replied" | "thread_metadata">;
 export type Who = Pick<Member, "roles" | "communication_disabled_until" | "holds"> & { user: { id: Id } };
 
 export type Rule =
@@ -143,7 +143,8 @@ export function resolve(
     bits = (bits & ~ownDeny) | ownAllow;
     bits = (bits & CHANNEL) | (base & GUILD_ONLY);
 
-    if (place.type === 12 && place.member?.user_id !== userId && !(bits & P.MANAGE_THREADS)) {
+    const isAdmitted = place.member?.user_id === userId && (!place.contact || place.owner_id === userId);
+    if (place.type === 12 && !isAdmitted && !(bits & P.MANAGE_THREADS)) {
       step("PRIVATE_THREAD", place.id, 0n, ALL);
       return 0n;
     }
@@ -167,16 +168,23 @@ export function resolve(
   }
   const until = member.communication_disabled_until;
   if (until && Date.parse(until) > wallMs) {
-    bits &= TIMED_OUT;
-    step("TIMEOUT", userId, 0n, ALL & ~TIMED_OUT);
+    const kept = keptUnderSanction(place, userId);
+    bits &= kept;
+    step("TIMEOUT", userId, 0n, ALL & ~kept);
   }
   // At the end of time, holds are over too. A new nickname is the way out of a hold by automod.
   if (member.holds && wallMs !== Infinity) {
-    const kept = TIMED_OUT | (member.holds === 4 ? P.CHANGE_NICKNAME : 0n);
+    const kept = keptUnderSanction(place, userId) | (member.holds === 4 ? P.CHANGE_NICKNAME : 0n);
     bits &= kept;
     step("HELD", userId, 0n, ALL & ~kept);
   }
   return bits;
+}
+
+/** Return what a sanction leaves: reading, and answering the moderators in one's own open request. */
+export function keptUnderSanction(place: Place | null | undefined, userId: Id): bigint {
+  const mayAnswer = place?.contact && place.owner_id === userId && place.replied && !place.thread_metadata?.archived;
+  return mayAnswer ? TIMED_OUT | P.SEND_MESSAGES : TIMED_OUT;
 }
 
 /** Return the names of the permissions in `bits`, the lowest bit first. */

@@ -2,7 +2,7 @@
 import { ChannelFlag, isArchived } from "../../core/threads/threads.ts";
 import { type Channel, ChannelType } from "../../core/api/types.ts";
 import { threads as text } from "../../i18n/threads.ts";
-import { channels, isPost, may } from "../../store/guilds/channels.ts";
+import { channels, isPost, isReadOnly, may } from "../../store/guilds/channels.ts";
 import { myId } from "../../store/users/session.ts";
 
 export const parentOf = (thread: Channel): Channel | undefined => channels[thread.parent_id ?? ""];
@@ -20,13 +20,13 @@ export const isSecret = (thread: Channel): boolean => thread.type === ChannelTyp
 export const moderates = (thread: Channel): boolean => may(thread, "MANAGE_THREADS");
 
 /** Return whether the person can rename and archive a thread. */
-export const mayEdit = (thread: Channel): boolean => moderates(thread) || (thread.owner_id === myId() && may(thread, "SEND_MESSAGES"));
+export const mayEdit = (thread: Channel): boolean =>
+  moderates(thread) || (thread.owner_id === myId() && may(thread, "SEND_MESSAGES") && !isReadOnly(thread.guild_id));
 
 export const mayReopen = (thread: Channel): boolean => moderates(thread) || may(thread, "SEND_MESSAGES");
 
 export function mayAddPeople(thread: Channel): boolean {
-  if (isArchived(thread) || !may(thread, "SEND_MESSAGES")) return false;
-  if (thread.contact) return moderates(thread);
+  if (thread.contact || isArchived(thread) || !may(thread, "SEND_MESSAGES")) return false;
   return moderates(thread) || thread.thread_metadata?.invitable !== false || thread.owner_id === myId();
 }
 
