@@ -198,7 +198,7 @@ class ArchiveRoutes:
             channel_id, post_id = map(_parse_id, ids)
             references = [Reference(channel_id, post_id), Reference(post_id)]
             for link in (await load_links(self._runtime, references)).values():
-                if not link.is_file and link.path != path:
+                if post_id and not link.is_file and link.path != path:
                     return link.path
         return None
 
