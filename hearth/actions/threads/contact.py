@@ -4,6 +4,7 @@ from msgspec.structs import replace
 
 from hearth.actions.messages.create import store_message, strip_content
 from hearth.actions.messages.expressions.emoji_access import with_usable_emojis
+from hearth.actions.messages.thread_activity import users_added_by
 from hearth.actions.threads.forum_posts import post_scope
 from hearth.actions.threads.start import (
     discard_if_interrupted,
@@ -136,8 +137,11 @@ async def contact_moderators(scope: MessageScope, body: ContactRequest) -> Threa
         content=content,
         mention_roles=(role_id,),
     )
+    user_ids = await users_added_by(scope, thread, message)
     with discard_if_interrupted(scope, thread) as entries:
-        await start_thread(scope, thread, starter_id=thread.id, store_only=entries)
+        await start_thread(
+            scope, thread, starter_id=thread.id, user_ids=user_ids, store_only=entries
+        )
         await store_message(post_scope(scope, thread), message)
     return render_new_thread(scope, thread)
 

@@ -175,6 +175,12 @@ async def test_search_covers_announcements_but_not_their_private_threads(app):
     await news.send(int(private["id"]), content="kiln")
     announcement = await news.send(TEXT, content="A new kiln")
     assert await found_ids(news, "kiln") == [announcement]
+    place = {"channel_id": TEXT, "message_id": announcement}
+    await app.call("create_thread_from_message", ANN, {"name": "Talk"}, **place)
+    reply = await news.send(announcement, content="glaze")
+    assert await found_ids(news, "glaze") == [reply]
+    await app.call("delete_channel", ANN, channel_id=announcement)
+    assert await found_ids(news, "glaze") == []
 
 
 @pytest.mark.parametrize("app", [1], indirect=True)

@@ -75,6 +75,7 @@ async def test_the_role_is_told_and_access_follows_it(app):
     message = await try_fetch_message(app.leader, thread, thread)
     post = await NotificationEvaluator(app.leader, None).build_post(snapshot, message)
     assert follows_thread(snapshot, CAT, post)
+    assert snapshot.has_joined(CAT, thread)  # Only joined threads get a badge.
     assert await can_read(app, thread, BOB)
     for roles in (), (MODS,), ():
         await set_member(app, CAT, roles=roles)
@@ -82,8 +83,9 @@ async def test_the_role_is_told_and_access_follows_it(app):
 
 
 async def test_only_moderators_can_be_added(app):
-    thread = await ask(app)
+    await set_member(app, ANN, roles=(MODS,))
     await set_member(app, CAT, roles=())
+    thread = await ask(app)
     place = {"channel_id": thread, "user_id": CAT}
     for who in BOB, ANN:
         await say(app, thread, who, f"It was <@{CAT}>")
@@ -109,8 +111,10 @@ async def test_a_former_moderator_loses_the_requests_that_they_answered(app):
 
 @pytest.mark.parametrize("kind", ["timeout", *HOLDS, "unverified"])
 async def test_a_restricted_member_asks_and_answers_but_cannot_chat(app, kind):
-    body = {"name": "Chat", "type": 11}
-    ordinary = int((await app.call("create_thread", BOB, body, channel_id=TEXT))["id"])
+    await set_everyone_permissions(app, DEFAULT_PERMISSIONS)
+    forum = await call_in_guild(app, "create_guild_channel", ANN, {"name": "help", "type": 15})
+    body = {"name": "Chat", "message": {"content": "Hi"}}
+    ordinary = int((await app.call("create_thread", BOB, body, channel_id=int(forum["id"])))["id"])
     await say(app, ordinary, ANN)
     await sanction(app, kind)
     thread = await ask(app)
