@@ -17,6 +17,7 @@ export const archive = texts("archive", {
   paused:
     "This channel is hidden from the web. It must be a forum or announcement channel that @everyone can read, without an age restriction.",
   optedOut: "{channel} is public. Your messages are hidden on the web.",
+  heldBack: "Not on the web. Everyone who wrote or edited the first message must consent first.",
   change: "Change",
   choice: "Show on the web",
   choiceHint: "Your choice covers every channel that the community publishes, now or later. Search engines may keep copies.",

@@ -26,8 +26,12 @@ export const moves = texts("moves", {
   warnings: {
     readers: "More people may be able to read these messages in {place}.",
     age_restriction: "These messages come from an age-restricted channel, and {place} isn't one.",
-    archive: "{place} is published on the web. Only messages whose authors have agreed to that will appear there.",
+    archive: "{place} is published on the web, but these messages won't appear there for now. That needs each author's consent.",
     retention: "{place} deletes messages or files sooner. Those that are already too old will be deleted in a day.",
+  },
+  published: {
+    one: "{place} is published on the web. {count} message from this move will appear there.",
+    other: "{place} is published on the web. {count} messages from this move will appear there.",
   },
   obstacles: {
     system_message: "System messages can't be moved.",
@@ -45,4 +49,6 @@ export const moves = texts("moves", {
     exporting: "This community is being exported. Move the messages when that's finished.",
   },
   view: "View in {place}",
+  quoted: "“{name}”",
+  mergedInto: "Merged into {place}",
 });
