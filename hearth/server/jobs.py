@@ -97,6 +97,7 @@ async def _delete_old_rows(runtime: Runtime) -> None:
     await delete_expired_interactions(runtime)
     await delete_expired_reports(runtime)
     await delete_expired_notices(runtime)
+    await runtime.metadata.delete_unused_page_versions()
 
 
 # fmt: off

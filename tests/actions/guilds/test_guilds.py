@@ -204,7 +204,9 @@ async def test_members_can_leave_but_the_owner_cannot(app: AppHarness) -> None:
 
 
 @pytest.mark.parametrize("name", ["delete_guild", "delete_guild_by_post"])
-async def test_deleting_a_guild_deletes_all_its_data(app: AppHarness, name: str) -> None:
+async def test_deleting_a_guild_deletes_all_its_data(
+    app: AppHarness, name: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     await app.call("create_message", BOB, {"content": "x"}, channel_id=TEXT)
     await app.call("create_channel_invite", ANN, {}, channel_id=TEXT)
     app.take_events()
@@ -212,13 +214,20 @@ async def test_deleting_a_guild_deletes_all_its_data(app: AppHarness, name: str)
     await app.expect_error(MISSING_PERMISSIONS, name, CAT, guild_id=GUILD)
     # A call that waited for the lock no longer finds the guild.
     body = await proof(app.leader)
-    late = app.call("update_channel", ANN, {"name": "late"}, channel_id=TEXT)
-    results = await asyncio.gather(
-        app.call(name, ANN, body, guild_id=GUILD), late, return_exceptions=True
-    )
-    assert results[0] is None
-    assert isinstance(results[1], ApiError)
-    assert results[1].error is UNKNOWN_CHANNEL
+    is_committing, commit = asyncio.Event(), app.leader.commit
+
+    async def commit_slowly(*arguments: Any, **options: Any) -> Any:
+        is_committing.set()
+        await asyncio.sleep(0.01)
+        return await commit(*arguments, **options)
+
+    monkeypatch.setattr(app.leader, "commit", commit_slowly)
+    deletion = asyncio.create_task(app.call(name, ANN, body, guild_id=GUILD))
+    await is_committing.wait()
+    with pytest.raises(ApiError) as late:
+        await app.call("update_channel", ANN, {"name": "late"}, channel_id=TEXT)
+    assert late.value.error is UNKNOWN_CHANNEL
+    assert await deletion is None
     await app.expect_error(UNKNOWN_GUILD, "get_guild", ANN, guild_id=GUILD)
     await app.expect_error(UNKNOWN_CHANNEL, "get_channel", ANN, channel_id=TEXT)
     assert await app.call("list_my_guilds", ANN, query={}) == []

@@ -36,6 +36,7 @@ FORMS: Mapping[str, dict[str, Any]] = {
     },
     "post_greeting_dm": {"user_id": 1, "content": "hello", "step_id": 1},
     "put_role_menu": {"options": [{"role_id": "1"}]},
+    "contact_moderators": {"name": "x", "content": "x"},
     "put_page": {"role_ids": []},
     "pick_menu_role": {"role_id": 1, "is_wanted": True},
     "create_poll_vote": {"answer_ids": [1]},

@@ -15,6 +15,7 @@ from hearth.core.errors import ApiError, ErrorSpec
 from hearth.core.messages import pages
 from hearth.core.permissions import P
 from hearth.core.serialization import timestamp
+from hearth.server.jobs import _delete_old_rows
 from tests.support.actions import automod, exports, retention
 from tests.support.actions.account_deletion import operate
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
@@ -235,7 +236,7 @@ async def test_a_secret_can_be_removed(app: AppHarness, who: int) -> None:
     assert await remains(app) == {}
     await app.leader.write([secret])  # As a restored backup would.
     assert await page.history() == [(ANN, "one"), (BOB, "two")]
-    await app.run_job(delete_expired)
+    await app.run_job(_delete_old_rows)
     assert await remains(app) == {}
 
 
@@ -266,6 +267,7 @@ async def test_versions_go_with_their_page(app: AppHarness, how: str) -> None:
         await app.run_job(erase_expired)
         await wait_for_deletions(app)
         await app.run_job(delete_expired)
+        await app.run_job(_delete_old_rows)
     assert await remains(app) == {}
 
 

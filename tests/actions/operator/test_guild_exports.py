@@ -138,7 +138,7 @@ async def lively(app: AppHarness) -> int:
     return guild
 
 
-_PERSONAL = {"owner_id", "me", "me_voted", "member", "members", "member_count", "user"}
+_PERSONAL = {"owner_id", "author_id", "me", "me_voted", "member", "members", "member_count", "user"}
 _OF_SERVER = {"features", "proxy_url", "last_pin_timestamp"}
 
 

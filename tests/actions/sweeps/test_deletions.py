@@ -49,12 +49,12 @@ DECISIONS = {
         delete_scheduled_message delete_attachment delete_my_message_reaction delete_my_join_request
         delete_application_emoji delete_favorite_gif clear_recent_gifs delete_favorite_channel
         delete_saved_message delete_recent_mention delete_ack clear_request_log
-        delete_moderator_note
+        delete_moderator_note delete_page
     """,
     "The erasure of an account, a bot or an imported author is final.": """
         delete_my_account delete_user purge_user erase_user delete_application delete_messages_of
         delete_guild_messages_of delete_hidden_messages delete_orphaned_messages account-purges
-        sweep_authors withdraw_author withdraw_claimed
+        sweep_authors withdraw_author withdraw_claimed purge_page
     """,
     "An operator removes what must not be stored, or undoes an import after a preview.": """
         delete_message_as_operator delete_damaged_message delete_emoji delete_sticker
@@ -70,6 +70,7 @@ DECISIONS = {
         remove_review_item remove_user_item remove_grant remove_ways_in remove_operator
         remove_invite_target_user bulk_remove_invite_target_users delete_relationship
         revoke_planted_invite revoke_planted_webhook revoke_application_url revoke_hidden_access
+        delete_page_version
     """,
     "It changes a setting, a mark or a membership, and no message or file goes with it.": """
         delete_pin deprecated_delete_pin delete_user_message_reaction delete_all_message_reactions
@@ -77,7 +78,7 @@ DECISIONS = {
         delete_channel_follower delete_stage_instance delete_guild_scheduled_event_exception
         delete_application_command delete_guild_application_command leave_guild leave_thread
         leave_voice leave_scheduled_event delete_thread_member delete_group_dm_user
-        delete_post_answer
+        delete_post_answer delete_contact_settings
     """,
     "It destroys nothing that anybody has made.": """
         discard_empty_thread clear_leader_search delete_alert list_deleted_guilds record_deletion

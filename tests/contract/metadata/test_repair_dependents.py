@@ -26,7 +26,7 @@ NEEDS_NO_LOCK = {
         guild_exports imports imported_authors claims claim_requests claim_secrets audit_log
         owner_actions kept_restrictions
         moderator_actions kept_members kept_messages kept_blobs kept_titles reports report_files
-        moderator_notes appeals role_menus file_senders""",
+        moderator_notes appeals role_menus file_senders pages page_versions""",
     "It admits nobody while invites are paused.": "vanity_addresses origins",
     "It admits nobody until a moderator approves it.": "join_requests",
     "It is useless while its account is suspended.": """

@@ -4,7 +4,7 @@ A key is a regular expression for "MODULE FUNCTION CONSTANT".
 """
 
 UNTRIED = {
-    r"moderation.undo.revert_objects .*": "It repeats the limit of a creation for an undo.",
+    r"moderation.undo.revert_(objects|moves) .*": "It repeats the limit of a creation for an undo.",
     r".* (MAX_ID|MAX_EVENT_TIME_MS|MAX_PRESERVED_POSITION)": "It is the range of a stored number.",
     r".* \w+_M?S": "It is a duration, not a count or size.",
     r"runtime.caches.* \w+|.* MAX_(CACHE\w+|CHANNEL_LOOKUPS|RESERVED_IDS|INTERNED_DECISIONS"
@@ -14,7 +14,7 @@ UNTRIED = {
     r"|EAGER_SAVE_USERS|OPEN_FILES|INDEX_BACKLOG|IN_FLIGHT|REQUESTS_PER_\w+|UNWRITTEN|RESENT"
     r"|PENDING_\w+|OVERFLOW_IDS|AWAITED_PEOPLE))"
     r"|users.mentions \w+ MAX_PAGES": "It paces or batches work.",
-    r".* _?MAX_(ATTEMPTS|ERRORS|CONFLICTS|DRAIN_ROUNDS)": "It ends a retry loop.",
+    r".* _?MAX_(ATTEMPTS|RESTARTS|ERRORS|CONFLICTS|DRAIN_ROUNDS)": "It ends a retry loop.",
     r"users.auth.sso_removals .*": "No request reaches it. `test_sso_removals.py` does.",
     r".* MAX_RESTORATION_COUNT": "It rejects nothing. `test_notices.py` reaches it.",
     r"(moderation|messages).moves.*": "`test_move_rules.py` tries it, with its refusal.",
@@ -37,6 +37,9 @@ UNTRIED = {
     r"imports.bridge.follower add_tags MAX_TAGS": "It truncates a copy, which no request runs.",
     r"messages.role_menus .*": "Saving the menu has checked that its reactions fit.",
     r"messages.pages.* MAX_(LISTED_PAGES|PAGE_\w+)": "It shortens a list, and rejects nothing.",
+    r"community.archive.excerpts .*": "It shortens a list, and rejects nothing.",
+    r"messages.consumers.post_summaries .* MAX_SCANNED_REPLIES": "It bounds a scan.",
+    r"messages.indexing.file_text .*": "It limits what search covers, and rejects nothing.",
     r"imports.feeds .*": "It truncates an import, which no single request runs.",
     r"webhooks.feeds.downloads \w+ MAX_FEED_BYTES": "It cuts a download, and rejects nothing.",
     r".* MAX_CLOCK_RATE": "It is a speed, which the expiry clock's own tests check.",

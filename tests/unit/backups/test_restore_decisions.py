@@ -25,8 +25,7 @@ TABLES_FROM_THE_BACKUP = {
         token_uses device_uses scheduled_logins assets interactions ephemeral_messages
         onboarding_answers kept_members kept_blobs kept_titles kept_messages webhook_uses
         thread_counts emoji_images upload_parts report_authors report_files vanity_addresses copies
-        message_locations
-        crossposts open_polls
+        crossposts open_polls message_locations pages page_versions
     """,
     "it grants and reveals nothing": """
         read_states pin_acks dismissed_mentions saved_messages notification_decisions digests
@@ -72,7 +71,7 @@ OTHER_COLUMNS = {
             default_thread_rate_limit_per_user flags icon nicks available_tags default_reaction_id
             default_reaction_name default_sort_order default_forum_layout default_tag_setting
             archived auto_archive_duration archive_changed_ms created_at_ms name_words applied_tags
-            renamed_by renamed_in_public bridged_title_ms contact
+            renamed_by renamed_in_public bridged_title_ms contact questions answer_id answer_post_id
         """,
     },
     "members": {"has a step of its own": "roles", "decides no access": "joined_at_ms nick"},

@@ -21,7 +21,8 @@ from tests.support.samples.components import collapsible
 
 SHOWN = {
     "Message": "id author_id content edited_at_ms embeds reference attachments stickers components"
-    " via poll own_time_ms",
+    " via poll own_time_ms page",
+    "SharedPage": "editor_id",
     "MessageReference": "channel_id message_id",
     "WebhookOrigin": "name",
     "Attachment": "id filename size blob content_type width height description title",
@@ -47,6 +48,7 @@ SHOWN = {
 OMITTED = {
     "Message": "channel_id type flags tts mention_everyone mentions mention_roles call interaction"
     " forward moves public bridge keeps_unread",
+    "SharedPage": "id role_ids version_id editor_ids widened_id",
     "MessageReference": "guild_id type",
     "WebhookOrigin": "webhook_id application_id avatar creator_id is_greeting",
     "Attachment": "placeholder duration_ms animated waveform",

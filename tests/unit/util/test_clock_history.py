@@ -69,7 +69,8 @@ def test_a_jump_ahead_undoes_only_a_doubtful_correction(
 def test_a_record_has_a_time_only_if_its_id_has_another() -> None:
     id = raw_id(NOW + 2 * HOUR + 1)
     message = Message(id=id, channel_id=1, author_id=2, type=0, content="x")
-    assert len(msgpack.decode(encode_record(message)[1:])) == len(Message.__struct_fields__) - 1
+    stored = msgpack.decode(encode_record(message)[1:])
+    assert len(stored) == Message.__struct_fields__.index("own_time_ms")
     assert decode_record(encode_record(message)) == message
     assert foreign_time_ms(id) is None
     set_corrections(JUMPED.with_step_back(NOW + 2 * HOUR, NOW).corrections)

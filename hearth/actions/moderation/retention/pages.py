@@ -1,4 +1,4 @@
-"""Deletes the versions of shared pages that have expired, or whose page is gone."""
+"""Deletes the versions of shared pages that have expired, and unlists pages that are gone."""
 
 from hearth.actions.messages.bulk_delete import PAGE_SIZE
 from hearth.actions.messages.pages.index import sync_entry
@@ -19,8 +19,6 @@ async def expire_page_versions(runtime: Runtime) -> None:
             if channel.id not in paused:
                 await _expire_in_channel(runtime, channel)
         after = channels[-1].id
-    if runtime.partitions.coordinating.is_set():
-        await metadata.delete_unused_page_versions()
 
 
 # On a crash: a job repeats the step.

@@ -97,6 +97,4 @@ class PageQueries(BaseQueries):
         if entry is not None:
             statement += " AND guild_id = ? AND page_id = ?"
             parameters = [entry.guild_id, entry.page_id]
-        elif await self._value("SELECT 1 FROM page_versions LIMIT 1") is None:
-            return
         await self._database.write(lambda connection: connection.execute(statement, parameters))
