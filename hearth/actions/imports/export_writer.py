@@ -18,6 +18,7 @@ from hearth.actions.imports.feeds import export_feeds
 from hearth.actions.messages.channel_scan import ChannelPage, count_messages, iter_pages, read_each
 from hearth.actions.messages.pages.index import load_versions
 from hearth.actions.moderation.automod_rules import list_auto_moderation_rules
+from hearth.actions.moderation.moves.exports import pause_moves
 from hearth.core.batches import batched
 from hearth.core.errors import UNKNOWN_GUILD, ApiError
 from hearth.core.guilds.channels import TEXT_CHANNELS
@@ -83,12 +84,11 @@ async def write_guild_export(
 
     On OSError, `StorageError` or `ApiError`, no partial file is left behind.
     """
-    async with ZipWriter(path, reserve_bytes=file_reserve_bytes(runtime.settings)) as archive:
-        runtime.exports.scanned_guild_ids.append(guild_id)
-        try:
-            await _ExportWriter(runtime, guild_id, archive, progress).write()
-        finally:
-            runtime.exports.scanned_guild_ids.remove(guild_id)
+    async with (
+        pause_moves(runtime, guild_id),
+        ZipWriter(path, reserve_bytes=file_reserve_bytes(runtime.settings)) as archive,
+    ):
+        await _ExportWriter(runtime, guild_id, archive, progress).write()
 
 
 def _pretty_json(value: object) -> bytes:

@@ -3,6 +3,7 @@
 import asyncio
 from pathlib import Path
 from typing import Any
+from unittest.mock import ANY
 
 import pytest
 
@@ -11,14 +12,15 @@ from hearth.actions.messages.consumers import unread
 from hearth.actions.messages.render import try_fetch_message
 from hearth.actions.moderation.notices import load_notices
 from hearth.actions.webhooks import crossposts
-from hearth.core.errors import MISSING_PERMISSIONS, ApiError
+from hearth.core.errors import MISSING_PERMISSIONS, MOVE_NOT_CONFIRMED, ApiError
 from hearth.core.operator.exports import ExportProgress
 from tests.support.actions.account_deletion import operate
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, TEXT, AppHarness
+from tests.support.actions.archive import publish_forum
 from tests.support.actions.attachments import post, uploaded_file
 from tests.support.actions.erasure import Scene, remains
 from tests.support.actions.messages import say
-from tests.support.actions.moves import call, channel, contents, listed, move, thread, undo
+from tests.support.actions.moves import call, channel, contents, form, listed, move, thread, undo
 from tests.support.actions.webhooks import Hook
 
 
@@ -57,21 +59,46 @@ async def test_a_sweep_finds_a_message_that_moves_behind_it(
     assert await contents(app, TEXT) == ["stays"]
 
 
+@pytest.mark.parametrize("is_undo", [False, True])
 async def test_nothing_moves_behind_an_export(
-    app: AppHarness, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch, tmp_path: Path, is_undo: bool
 ) -> None:
     other, id = await channel(app), await say(app, BOB, "text")
+    moved = await move(app, [id], other)
 
-    async def try_to_move(*args: Any) -> int:
-        await asyncio.create_task(move(app, [id], other))
+    async def move_back(*args: Any) -> int:
+        await asyncio.create_task(undo(app, moved) if is_undo else move(app, [id], TEXT, other))
         return 0
 
-    monkeypatch.setattr(export_writer, "count_messages", try_to_move)
+    monkeypatch.setattr(export_writer, "count_messages", move_back)
     path = tmp_path / "export.zip"
     with pytest.raises(ApiError) as caught:
         await export_writer.write_guild_export(app.leader, GUILD, path, ExportProgress())
     assert caught.value.extra == {"reason": "exporting"}
-    await move(app, [id], other)
+    await move_back()
+    assert await contents(app, other) == ([] if is_undo else [ANY])
+
+
+async def test_a_merge_does_not_bump_the_duplicate(app: AppHarness) -> None:
+    forum = await channel(app, type=15)
+    duplicate, kept = [await thread(app, forum, message={"content": "question"}) for _ in range(2)]
+    await move(app, None, kept, duplicate, ANN)
+    found = await call(app, "thread_search", ANN, channel_id=forum)
+    assert [int(post["id"]) for post in found["threads"]] == [kept, duplicate]
+
+
+@pytest.mark.parametrize(("agreeing", "count"), [([CAT], 0), ([BOB], 1), ([BOB, CAT], 2)])
+async def test_the_warning_counts_what_the_archive_will_show(
+    app: AppHarness, agreeing: list[int], count: int
+) -> None:
+    site = await publish_forum(app)
+    ids = [await say(app, BOB, "question"), await say(app, CAT, "reply")]
+    for who in agreeing:
+        await site.choose(who, "all")
+    app.take_events()
+    body = form(ids, site.id, name="Title")
+    error = await app.expect_error(MOVE_NOT_CONFIRMED, "move_messages", ANN, body, channel_id=TEXT)
+    assert error.extra["published_count"] == count
 
 
 async def test_a_bookmark_follows_only_as_far_as_its_owner_can(app: AppHarness) -> None:

@@ -134,7 +134,7 @@ async def test_a_wider_audience_needs_a_confirmation_and_is_never_published(
         id = await say(app, CAT, "text", source)
         if warning:
             extra = await refuse(app, MOVE_NOT_CONFIRMED, form([id], target), source)
-            assert extra == {"warnings": [warning]}
+            assert extra["warnings"] == [warning]
         body = form([id], target, accepted_warnings=[warning] if warning else [])
         await call(app, "move_messages", CAT, body, channel_id=source)
         await call(app, "update_message", CAT, {"content": "new"}, channel_id=target, message_id=id)

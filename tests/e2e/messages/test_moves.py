@@ -49,4 +49,12 @@ async def test_moving_and_undoing(
     page = (await WebUser.open(browser, server, "ann", path=old_link)).page
     await expect(page).to_have_url(f"{server.url}/channels/{guild}/{staff}/{question}")
     await expect(page.locator(f'[data-message-id="{question}"]')).to_be_visible()
-    await expect(page.get_by_text("moved 1 message")).to_have_count(0)
+    notice = page.get_by_text("moved 1 message")
+    await expect(notice).to_have_count(0)
+
+    body = {"channel_id": late, "messages": [question], "accepted_warnings": ["readers"]}
+    await ann.post(f"{messages}/move", body)
+    await notice.click(button="right")
+    await page.get_by_role("menuitem", name="Undo").click()
+    await expect(notice).to_have_count(0)
+    await expect(page.locator(f'[data-message-id="{question}"]')).to_be_visible()

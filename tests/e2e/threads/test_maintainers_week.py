@@ -225,6 +225,8 @@ async def mark_as_solved(week: Week) -> None:
 
 async def move_a_question_out_of_the_chat(week: Week) -> None:
     page = week.page
+    consent = f"/users/@me/archive-consents/{week.ids['guild']}"
+    await week.bob.put(consent, {"choice": "new"})
     for text in ("Can I print my book?", "I mean on paper."):
         await week.write(week.bob, "general", text)
     await week.open("general")
@@ -235,13 +237,15 @@ async def move_a_question_out_of_the_chat(week: Week) -> None:
     await dialog.get_by_role("button", name=re.compile("^support")).click()
     await dialog.get_by_label("Title").fill(PRINTING)
     await button(dialog, "Move").click()
-    await expect(dialog.get_by_role("alert")).to_contain_text("published on the web")
+    await expect(dialog.get_by_role("alert")).to_contain_text("won't appear there")
     assert "409" in week.user.faults.pop()  # The browser logs the server's request to confirm.
     await button(dialog, "Move anyway").click()
-    await button(page, f"View in {PRINTING}").click()
+    await button(page, f"View in “{PRINTING}”").click()
     await expect(page.get_by_role("heading", level=1)).to_have_text(PRINTING)
     await expect(week.message("Can I print")).to_contain_text("bob")
+    await expect(page.get_by_text("Not on the web")).to_be_visible()
     await expect(week.message("on paper")).to_be_visible()
+    await week.bob.put(consent, {"choice": "all"})
 
 
 async def merge_a_duplicate(week: Week) -> None:
@@ -251,9 +255,11 @@ async def merge_a_duplicate(week: Week) -> None:
     dialog = week.page.get_by_role("dialog")
     await dialog.get_by_role("button", name=CRASH).click()
     await button(dialog, "Merge").click()
-    await button(week.page, f"View in {CRASH}").click()
+    await button(week.page, f"View in “{CRASH}”").click()
     await expect(week.page.get_by_role("heading", level=1)).to_have_text(CRASH)
     await expect(week.message("encoding error").get_by_title("Original poster")).to_be_visible()
+    await week.open("support")
+    await expect(week.card(DUPLICATE)).to_contain_text(f"Merged into “{CRASH}”")
 
 
 async def find_a_long_log(week: Week) -> None:

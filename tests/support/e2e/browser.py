@@ -133,7 +133,10 @@ class WebUser:
         # It also asks whether an unknown channel is a thread.
         requested = re.search(r"(/messages\?limit=50|/v10/channels/\d+)$", message.location["url"])
         early = requested is not None and "status of 40" in message.text
-        harmless = late or early or any(item in message.text for item in known)
+        # A post's bar asks whether the public archive shows it.
+        is_post_page = re.search(r"/archive/\d+/\d+$", message.location["url"]) is not None
+        held_back = is_post_page and "status of 404" in message.text
+        harmless = late or early or held_back or any(item in message.text for item in known)
         if message.type in ("error", "warning") and not harmless:
             self.faults.append(message.text)
 

@@ -3,6 +3,8 @@
 import math
 from collections.abc import Sequence
 
+from hearth.actions.community.archive.scope import ArchiveScope
+from hearth.actions.messages.render import decode_messages
 from hearth.actions.moderation.retention.exemptions import is_importing
 from hearth.core.community.archive.rules import public_channel
 from hearth.core.errors import MAX_PINS, MESSAGE_NOT_MOVABLE, MOVE_NOT_CONFIRMED, ApiError
@@ -17,9 +19,13 @@ from hearth.core.messages.moves import (
     MoveWarning,
     adds_readers,
     find_obstacle,
+    get_root,
     lifts_age_restriction,
+    relocate,
+    widens_audience,
 )
 from hearth.core.messages.pins import MAX_CHANNEL_PINS
+from hearth.core.operations import SYSTEM
 from hearth.core.permissions import P
 from hearth.core.threads.access import can_read_channel, can_read_history
 from hearth.core.threads.models import PINNED
@@ -88,10 +94,38 @@ def _keeps_access(target: MessageScope, author_id: int) -> bool:
     return can_read and can_read_history(snapshot, member, channel)
 
 
-def require_accepted(body: MoveForm, warnings: Sequence[MoveWarning]) -> None:
+async def require_accepted(
+    scope: MessageScope,
+    body: MoveForm,
+    warnings: Sequence[MoveWarning],
+    messages: Sequence[Message],
+    target: Channel,
+) -> None:
     """Reject a move whose moderator hasn't seen all its warnings."""
-    if not {*warnings} <= {*(body.accepted_warnings or ())}:
-        raise ApiError(MOVE_NOT_CONFIRMED, {"warnings": warnings})
+    if {*warnings} <= {*(body.accepted_warnings or ())}:
+        return
+    details: dict[str, object] = {"warnings": warnings}
+    if "archive" in warnings:
+        details["published_count"] = await _count_published(scope, messages, target)
+    raise ApiError(MOVE_NOT_CONFIRMED, details)
+
+
+async def _count_published(
+    scope: MessageScope, messages: Sequence[Message], target: Channel
+) -> int:
+    """Return how many of the messages the archive would show in a published target."""
+    runtime, params = scope.runtime, {"channel_id": get_root(scope.snapshot, target).id}
+    archive = ArchiveScope(runtime, scope.aggregate, SYSTEM, {**scope.params, **params})
+    archive.authorize()
+    is_widening = widens_audience(scope.snapshot, source=scope.channel, target=target)
+    moved = [relocate(message, target.id, is_widening=is_widening) for message in messages]
+    public = await archive.filter_public(moved, with_forwards=True)
+    if target.is_thread:  # A post is hidden along with its first message.
+        key = archive.first_message_key(target.id, [target.id])
+        stored = await archive.filter_public(decode_messages(await runtime.log.fetch([key])))
+        if all(message.id != target.id for message in [*stored, *public]):
+            return 0
+    return len(public)
 
 
 async def list_warnings(scope: MessageScope, target: Channel) -> list[MoveWarning]:

@@ -13,9 +13,10 @@ from hearth.actions.messages.delete import delete_messages
 from hearth.actions.messages.moves.transfer import Transfer
 from hearth.actions.messages.render import load_message_users
 from hearth.actions.messages.system_messages import find_by_step_nonce, step_nonce
+from hearth.actions.moderation.moves.exports import is_exporting
 from hearth.actions.threads.answers import StalePosts
 from hearth.actions.threads.purge import ThreadSweep, remove_thread
-from hearth.core.errors import UNAUTHORIZED, ApiError
+from hearth.core.errors import MESSAGES_CHANGING, UNAUTHORIZED, ApiError
 from hearth.core.ids import created_ms
 from hearth.core.messages.events import MessageCreate
 from hearth.core.messages.log import EntryExistsError, EntryKind, LogEntry
@@ -23,7 +24,7 @@ from hearth.core.messages.models import Message, MessageReference, MessageType
 from hearth.core.messages.record import encode_record
 from hearth.core.moderation.undo.models import MessagesMoved
 from hearth.core.operations import operation
-from hearth.runtime.follow_ups import batch_step
+from hearth.runtime.follow_ups import batch_step, is_retry
 from hearth.runtime.outbox import Step
 from hearth.runtime.scopes import GuildScope
 
@@ -53,6 +54,8 @@ async def finish_move(scope: GuildScope, body: PendingMove) -> None:
     """Move the messages and leave a notice, or take both back. Idempotent."""
     if scope.caller.kind != "system":
         raise ApiError(UNAUTHORIZED)
+    if is_retry(scope) and await is_exporting(scope):
+        raise ApiError(MESSAGES_CHANGING)  # The outbox tries again later.
     runtime, move = scope.runtime, body.move
     target_id = move.source_id if body.is_undo else move.target_id
     locations = await runtime.metadata.get_message_locations(move.message_ids)

@@ -69,8 +69,6 @@ async def move_messages(scope: MessageScope, body: MoveForm) -> MoveObject:
     A 409 lists the `warnings` that `accepted_warnings` lacks.
     """
     runtime, source = scope.runtime, scope.channel
-    if scope.guild.id in runtime.exports.scanned_guild_ids:
-        raise refusal("exporting")
     target_scope = await _enter_target(scope, body)
     scope.authorize()  # The snapshot may have gained an archived thread.
     messages = await _load_messages(scope, body)
@@ -83,7 +81,7 @@ async def move_messages(scope: MessageScope, body: MoveForm) -> MoveObject:
         tag_ids = body.applied_tags or []
         target = await _draft_thread(target_scope, body.name, tag_ids, messages[0])
     warnings = await list_warnings(scope, target)
-    require_accepted(body, warnings)
+    await require_accepted(scope, body, warnings, messages, target)
     runtime.stamps.require_changeable(ids)
     runtime.require_log_space()
 

@@ -7,6 +7,8 @@ from msgspec.structs import replace
 
 from hearth.actions.messages.notices import build_notices, tally_messages
 from hearth.actions.messages.thread_activity import free_active_thread_slot
+from hearth.actions.moderation.moves.checks import refusal
+from hearth.actions.moderation.moves.exports import is_exporting
 from hearth.core.commits import Entity
 from hearth.core.events.base import Event
 from hearth.core.guilds.audit_log import AuditAction
@@ -62,6 +64,8 @@ async def plan_move(
     action_id: int,
 ) -> MovePlan:
     """Return the locations, the authors' notices and the audit entry of a move."""
+    if await is_exporting(scope):
+        raise refusal("exporting")
     ids = [message.id for message in messages]
     # A rule that the messages are too old for leaves a day to undo the move.
     await postpone_expiry(scope.runtime, scope.guild.id, "message", ids)

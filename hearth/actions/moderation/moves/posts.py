@@ -43,7 +43,7 @@ async def move_post(
     require_author_access(forum_scope, messages)
     tag_ids = validate_tags(forum_scope, forum, body.applied_tags or [])
     moved = with_forum(post, forum.id, tag_ids)
-    require_accepted(body, await list_warnings(scope, moved))
+    await require_accepted(scope, body, await list_warnings(scope, moved), messages, moved)
 
     effect = PostMoved(
         id=post.id, source_id=post.parent_id or 0, target_id=forum.id, tag_ids=post.applied_tags

@@ -41,11 +41,19 @@ _STATUSES = {
     "open": f"NOT {_HAS_COUNT} solved = 1)",
     "unanswered": f"NOT {_HAS_COUNT} (solved = 1 OR {_REPLIED}))",
 }
+_IS_MERGED = (
+    "locked = 1 AND EXISTS (SELECT 1 FROM message_locations m"
+    " WHERE m.id = channels.id AND m.channel_id <> channels.id)"
+)
+_LAST_ACTIVE_ID = f"CASE WHEN {_IS_MERGED} THEN 0 ELSE {_LAST_ID} END"
+"""The notice of a merge is no activity."""
 # `>> 22` and `<< 22` convert between IDs and milliseconds (core/ids.py).
 _ORDERS = {
     "archive_time": "archive_changed_ms",
     "creation_time": "created_at_ms",
-    "last_message_time": f"coalesce(nullif({_LAST_ID}, 0), (created_at_ms - {EPOCH_MS}) << 22)",
+    "last_message_time": (
+        f"coalesce(nullif({_LAST_ACTIVE_ID}, 0), (created_at_ms - {EPOCH_MS}) << 22)"
+    ),
 }
 
 

@@ -1,17 +1,18 @@
 // The menu of a message.
-import type { JSX } from "solid-js";
+import { createSignal, type JSX, Show } from "solid-js";
 import { textOf } from "../../core/bots/components.ts";
 import { isThread } from "../../core/threads/threads.ts";
 import { type Channel, type Id, isWebhook, type Message } from "../../core/api/types.ts";
 import { markup } from "../../i18n/markup.ts";
 import { messages as words } from "../../i18n/messages.ts";
 import { threadLinks } from "../../i18n/threadLinks.ts";
-import { mayIn } from "../../store/guilds/channels.ts";
+import { may, mayIn } from "../../store/guilds/channels.ts";
 import { dismissMessage } from "../../store/messages/ephemeral.ts";
 import { myId } from "../../store/users/session.ts";
 import { publicOrigin } from "../../store/shell/origins.ts";
 import { copy } from "../../ui/clipboard.ts";
 import { Menu, type MenuItem, type Spot } from "../../ui/Menu.tsx";
+import { attempt } from "../../ui/toast.tsx";
 import { commandHooks } from "../bots/commands/hooks.ts";
 import { openDialog } from "../shell/dialogs.ts";
 import { copyIdItem } from "../shell/copyId.ts";
@@ -21,6 +22,7 @@ import { activeComposer } from "./composer/active.ts";
 import { copyWire } from "./editor/clipboard.ts";
 import { albumItems, imageItems } from "./media/imageItems.ts";
 import { MenuQuote } from "./MenuQuote.tsx";
+import { canUndoMove, undoMove } from "./moves/undo.ts";
 import { quickReactionItems } from "./reactions/quickReactionItems.tsx";
 import { actionsOf, hidesEmbeds, isEphemeral, isWrittenByPerson } from "./messageMenu.ts";
 
@@ -40,7 +42,7 @@ function roleMenuItem(message: Message, of: Channel): MenuItem | false {
 }
 
 /** Return the menu of a message; a picker opens beside `row`. */
-export function menuOf(message: Message, of: Channel, row: Element, pressed?: Element): MenuItem[] {
+export function menuOf(message: Message, of: Channel, row: Element, pressed?: Element, canUndo = false): MenuItem[] {
   const can = actionsOf(message, of);
   const copying = [...albumItems(message), ...imageItems(row, pressed)];
   if (textOf(message))
@@ -54,6 +56,7 @@ export function menuOf(message: Message, of: Channel, row: Element, pressed?: El
   return joinSections(
     [
       ...(can.quick ? quickReactionItems(message, of, can.quick, () => can.react?.(row)) : []),
+      canUndo && { text: words.undo, icon: "move", run: () => void attempt(() => undoMove(of.guild_id as Id, message.id)) },
       can.reply && { text: words.reply, icon: "reply", run: can.reply },
       ...messageAnswerItems(message, of),
       can.edit && { text: words.edit, icon: "pencil", run: can.edit },
@@ -123,13 +126,19 @@ export default function ContextMenu(props: {
   at: Spot;
   onClose: () => void;
 }): JSX.Element {
+  // The menu of a move's notice waits for the server, so that no item shifts under the pointer.
+  const mustAsk = props.message.moved && may(props.channel, "MANAGE_MESSAGES");
+  const [canUndo, setCanUndo] = createSignal(mustAsk ? undefined : false);
+  if (mustAsk) canUndoMove(props.message, props.channel).then(setCanUndo, () => setCanUndo(false));
   return (
-    <Menu
-      label={words.label}
-      at={props.at}
-      subject={<MenuQuote message={props.message} guildId={props.channel.guild_id} />}
-      items={menuOf(props.message, props.channel, props.row, props.pressed)}
-      onClose={props.onClose}
-    />
+    <Show when={canUndo() !== undefined}>
+      <Menu
+        label={words.label}
+        at={props.at}
+        subject={<MenuQuote message={props.message} guildId={props.channel.guild_id} />}
+        items={menuOf(props.message, props.channel, props.row, props.pressed, canUndo())}
+        onClose={props.onClose}
+      />
+    </Show>
   );
 }

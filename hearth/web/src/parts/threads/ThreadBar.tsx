@@ -1,16 +1,20 @@
 // The line below the header of a thread: its state or tags, the next step, and its menu.
-import { createSignal, type JSX, Match, Show, Switch } from "solid-js";
+import { createSignal, type JSX, Match, Show, Suspense, Switch } from "solid-js";
 import { createLoadedName } from "../../actions/users/loadedName.ts";
 import { isArchived } from "../../core/threads/threads.ts";
 import type { Channel } from "../../core/api/types.ts";
 import { threads as text } from "../../i18n/threads.ts";
+import { publicChannel } from "../../store/guilds/channels.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
+import { lazy } from "../../ui/loading/lazy.ts";
 import { slim } from "../../ui/media.ts";
 import { below, Menu, type Spot } from "../../ui/Menu.tsx";
 import { AppliedTags, Solved } from "./forum/Tags.tsx";
 import { isLocked, isPost, isSecret, mayReopen, wordsFor } from "./rights.ts";
 import { change, join, threadMenu } from "./threadMenu.ts";
 import styles from "./threads.module.css";
+
+const HeldBack = lazy(() => import("../community/archive/HeldBack.tsx"));
 
 export default function ThreadBar(props: { thread: Channel }): JSX.Element {
   const [spot, setSpot] = createSignal<Spot | null>(null);
@@ -36,6 +40,11 @@ export default function ThreadBar(props: { thread: Channel }): JSX.Element {
         <p class="soft small" role="status">
           {note()}
         </p>
+        <Show when={isPost(props.thread) && publicChannel(props.thread)}>
+          <Suspense>
+            <HeldBack post={props.thread} />
+          </Suspense>
+        </Show>
       </div>
       <Switch>
         <Match when={isArchived(props.thread)}>

@@ -35,7 +35,7 @@ export default function Cases(): JSX.Element {
   // Reading a notice loads the page again, which must not take the focus from an appeal.
   const bans = createMemo(() => mine()?.bans, undefined, { equals: (a, b) => JSON.stringify(a) === JSON.stringify(b) });
   // A ban has a card of its own, with the appeal.
-  const notices = () => mine()?.notices.filter((one) => one.kind !== "ban") ?? [];
+  const notices = () => mine()?.notices.filter((one) => one.kind !== "ban" && one.kind !== "messages_moved") ?? [];
   return (
     <div class={styles.section}>
       <h1>{text.title}</h1>

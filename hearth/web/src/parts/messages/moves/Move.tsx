@@ -1,14 +1,13 @@
 // Asks where messages, or all those of a thread, are to be moved. The server decides what needs a confirmation.
 import { createSignal, For, type JSX, onCleanup, onMount, Show } from "solid-js";
 import { moveMessages, type MoveWarning } from "../../../actions/messages/moves.ts";
-import { undoActions } from "../../../actions/moderation/undo.ts";
 import { findThreads } from "../../../actions/threads/threads.ts";
 import { Refusal } from "../../../core/api/refusal.ts";
 import { MESSAGE_NOT_MOVABLE, MOVE_NOT_CONFIRMED } from "../../../core/api/schema.ts";
 import type { Channel, Id, Message } from "../../../core/api/types.ts";
 import { hasThreads, isForum, isThread } from "../../../core/threads/threads.ts";
 import { moves as text } from "../../../i18n/moves.ts";
-import { channelName, channels, hasMessageAccess, isWritten, may, signedName } from "../../../store/guilds/channels.ts";
+import { channelName, channels, hasMessageAccess, isVoice, isWritten, may, signedName } from "../../../store/guilds/channels.ts";
 import { authorName, nameIn } from "../../../store/guilds/guilds.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { Dialog } from "../../../ui/Dialog.tsx";
@@ -21,6 +20,8 @@ import { MessagePreview } from "../markup/Markdown.tsx";
 import { Places } from "../share/Places.tsx";
 import shared from "../share/Share.module.css";
 import styles from "./Move.module.css";
+import { placeName } from "./placeName.ts";
+import { undoMove } from "./undo.ts";
 
 const MAX_PREVIEWS = 3;
 const MAX_NAME_LENGTH = 100;
@@ -55,6 +56,7 @@ export default function Move(props: Props): JSX.Element {
   const [name, setName] = createSignal("");
   const [tags, setTags] = createSignal<Id[]>([]);
   const [warnings, setWarnings] = createSignal<MoveWarning[]>([]);
+  const [publishedCount, setPublishedCount] = createSignal(0);
   const mayStartThread = (channel?: Channel) => hasThreads(channel) && may(channel, "CREATE_PUBLIC_THREADS");
   const isWholePost = !messages && isForum(channels[source.parent_id ?? ""]);
   const movesPost = () => isWholePost && isForum(target());
@@ -69,7 +71,7 @@ export default function Move(props: Props): JSX.Element {
     if (channel.guild_id !== guildId || !hasMessageAccess(channel)) return false;
     if (!may(channel, "MANAGE_MESSAGES") || !may(channel, "SEND_MESSAGES")) return false;
     if (channel.id === source.id) return mayStartThread(channel);
-    if (!isForum(channel)) return isWritten(channel);
+    if (!isForum(channel)) return isWritten(channel) && (messages !== undefined || !isVoice(channel));
     return isWholePost ? channel.id !== source.parent_id : !opensPost;
   }
 
@@ -77,6 +79,16 @@ export default function Move(props: Props): JSX.Element {
     const place = signedName(channel);
     if (!isNew()) return place;
     return isForum(channel) ? text.newPostIn({ place }) : text.newThreadIn({ place });
+  }
+
+  /** Say what choosing a row starts, or else where it is. */
+  function noteOf(channel: Channel): string {
+    const place = signedName(channel);
+    if (channel.id === source.id) return text.newThreadIn({ place });
+    if (isForum(channel) && !isWholePost) return text.newPostIn({ place });
+    const parent = channels[channel.parent_id ?? ""];
+    if (!parent) return "";
+    return isThread(channel) ? signedName(parent) : channelName(parent);
   }
 
   let places!: HTMLElement;
@@ -107,8 +119,10 @@ export default function Move(props: Props): JSX.Element {
     );
   }
 
-  async function undo(actionId: Id): Promise<void> {
-    if (!(await undoActions(guildId, [actionId])).undone.length) throw new Error(text.notUndone);
+  function warn(warning: MoveWarning): string {
+    const place = placeName(target() as Channel);
+    const count = publishedCount();
+    return warning === "archive" && count ? text.published({ place, count }) : text.warnings[warning]({ place });
   }
 
   const form = sending(async () => {
@@ -125,11 +139,15 @@ export default function Move(props: Props): JSX.Element {
       const moved = await moveMessages(source.id, move);
       props.onClose();
       onDone?.();
-      sayWithUndo(text.done({ count: moved.count, place: title ?? signedName(to) }), () => undo(moved.action_id));
+      const place = title ? text.quoted({ name: title }) : placeName(to);
+      sayWithUndo(text.done({ count: moved.count, place }), () => undoMove(guildId, moved.action_id));
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
-      if (error.code !== MOVE_NOT_CONFIRMED) throw error.code === MESSAGE_NOT_MOVABLE ? explain(error, signedName(to)) : error;
-      if (to === target()) setWarnings((error.details as { warnings: MoveWarning[] }).warnings);
+      if (error.code !== MOVE_NOT_CONFIRMED) throw error.code === MESSAGE_NOT_MOVABLE ? explain(error, placeName(to)) : error;
+      if (to !== target()) return;
+      const details = error.details as { warnings: MoveWarning[]; published_count?: number };
+      setPublishedCount(details.published_count ?? 0);
+      setWarnings(details.warnings);
     }
   });
   // On a phone, the end of the dialog is out of view.
@@ -162,7 +180,14 @@ export default function Move(props: Props): JSX.Element {
         </div>
       </Show>
       <div ref={(element) => (places = element)} class={styles.places} data-chosen={isNew() || undefined}>
-        <Places label={text.find} takes={takes} chosen={[target()?.id ?? ""]} onChoose={choose} onQuery={searchSoon} />
+        <Places
+          label={text.find}
+          takes={takes}
+          noteOf={noteOf}
+          chosen={[target()?.id ?? ""]}
+          onChoose={choose}
+          onQuery={searchSoon}
+        />
       </div>
       <Show when={mayStartThread(target()) && target()?.id !== source.id}>
         <Switch label={text.newThread} checked={wantsThread()} onChange={setWantsThread} />
@@ -187,7 +212,7 @@ export default function Move(props: Props): JSX.Element {
             {(warning) => (
               <p>
                 <Icon name="warning" />
-                {text.warnings[warning]({ place: signedName(target() as Channel) })}
+                {warn(warning)}
               </p>
             )}
           </For>

@@ -3,11 +3,12 @@ import { type JSX, Show } from "solid-js";
 import { meetThread } from "../../../actions/threads/meeting.ts";
 import type { Channel, Id } from "../../../core/api/types.ts";
 import { moves as text } from "../../../i18n/moves.ts";
-import { channels, signedName } from "../../../store/guilds/channels.ts";
+import { channels } from "../../../store/guilds/channels.ts";
 import { navigate } from "../../../ui/router.ts";
 import { jumpTo } from "../jump.ts";
 import { watchMoved } from "./follow.ts";
 import styles from "./Move.module.css";
+import { placeName } from "./placeName.ts";
 
 export default function MovedLink(props: { guildId?: Id; messageId: Id }): JSX.Element {
   const moved = watchMoved(props.guildId, () => props.messageId);
@@ -21,7 +22,7 @@ export default function MovedLink(props: { guildId?: Id; messageId: Id }): JSX.E
     <Show when={channels[moved()?.channel_id ?? ""]}>
       {(channel) => (
         <button type="button" class={styles.link} onClick={() => open(channel())}>
-          {text.view({ place: <bdi>{signedName(channel())}</bdi> })}
+          {text.view({ place: <bdi>{placeName(channel())}</bdi> })}
         </button>
       )}
     </Show>

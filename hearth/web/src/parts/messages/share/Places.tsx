@@ -18,6 +18,8 @@ interface Props {
   /** Decides what is listed, in place of the right to write. */
   takes?: (channel: Channel) => boolean;
   label?: string;
+  /** Replaces the community and category after a name. */
+  noteOf?: (channel: Channel) => string;
   /** Makes each channel a switch. */
   chosen?: Id[];
   onChoose: (channel: Channel) => void;
@@ -53,7 +55,7 @@ export function Places(props: Props): JSX.Element {
                   </Show>
                 </Show>
                 <span class="cut">{channelName(one)}</span>
-                <span class="cut soft small">{destinations().find(({ channel }) => channel === one)?.note}</span>
+                <span class="cut soft small">{props.noteOf?.(one) ?? destinations().find(({ channel }) => channel === one)?.note}</span>
               </button>
             </li>
           )}

@@ -1,13 +1,15 @@
 // A post in the list or gallery of its forum: who asked what, its state, who replied last, and a picture.
 import { type JSX, Show } from "solid-js";
 import { react } from "../../../actions/messages/messages.ts";
+import { meetThread } from "../../../actions/threads/meeting.ts";
 import { previewUrl } from "../../../core/messages/media/preview.ts";
 import { coverOf } from "../../../core/messages/media/pictured.ts";
 import { fromFirstHit, type Piece } from "../../../core/threads/excerpt.ts";
 import { isArchived } from "../../../core/threads/threads.ts";
 import type { Channel, Emoji, Id, Message } from "../../../core/api/types.ts";
 import { forums as text } from "../../../i18n/forums.ts";
-import { channelName, may } from "../../../store/guilds/channels.ts";
+import { moves } from "../../../i18n/moves.ts";
+import { channelName, channels, may } from "../../../store/guilds/channels.ts";
 import { authorName } from "../../../store/guilds/guilds.ts";
 import { messages } from "../../../store/messages/messages.ts";
 import { place } from "../../../store/shell/place.ts";
@@ -20,12 +22,14 @@ import { type Marker, MessagePreview } from "../../messages/markup/Markdown.tsx"
 import markdown from "../../messages/markup/Markdown.module.css";
 import { plainText, previewSource } from "../../messages/markup/plainText.ts";
 import message from "../../messages/Message.module.css";
+import { watchMoved } from "../../messages/moves/follow.ts";
+import { placeName } from "../../messages/moves/placeName.ts";
 import { EmojiImage } from "../../messages/reactions/Reactions.tsx";
 import { lastActive } from "../lastActive.ts";
 import { Marks } from "../Marks.tsx";
 import { menuAt } from "../menuAt.tsx";
 import { followThread } from "../navigation.ts";
-import { pathOf } from "../rights.ts";
+import { isLocked, pathOf } from "../rights.ts";
 import card from "../threads.module.css";
 import styles from "./Forum.module.css";
 import { AppliedTags, emojiOf, Solved } from "./Tags.tsx";
@@ -46,7 +50,11 @@ interface Props {
 export function Post(props: Props): JSX.Element {
   const menu = menuAt(() => props.post, card.more);
   const guildId = props.forum.guild_id;
-  const first = () => messages[props.post.id];
+  // A merge takes the first message away, and locks the post.
+  const first = () => (messages[props.post.id]?.channel_id === props.post.id ? messages[props.post.id] : undefined);
+  const moved = watchMoved(guildId, () => (isLocked(props.post) && !first() ? props.post.id : undefined));
+  const mergedId = () => (moved()?.channel_id === props.post.id ? undefined : moved()?.channel_id);
+  meetThread(mergedId);
   const asker = () => first()?.author ?? users[props.post.owner_id ?? ""];
   const previewed = () => messages[props.matchId ?? ""] ?? first();
   const blocked = () => isBlocked(first()?.author.id ?? "");
@@ -72,12 +80,17 @@ export function Post(props: Props): JSX.Element {
           </a>
         </h3>
         <Show when={previewed()}>{(one) => <Preview message={one()} guildId={guildId} marker={props.marker} />}</Show>
+        <Show when={channels[mergedId() ?? ""]}>
+          {(target) => <p class={styles.preview}>{moves.mergedInto({ place: <bdi>{placeName(target())}</bdi> })}</p>}
+        </Show>
         <div class={`${card.meta} ${styles.meta}`}>
           <Solved post={props.post} />
           <AppliedTags post={props.post} />
           <Marks thread={props.post} />
           <Show when={first()}>{(one) => <Reaction message={one()} post={props.post} forum={props.forum} />}</Show>
-          <Activity post={props.post} />
+          <Show when={!mergedId()}>
+            <Activity post={props.post} />
+          </Show>
         </div>
       </div>
       <Show when={picture() || props.gallery}>
