@@ -271,6 +271,8 @@ INTERNAL = {
     "get_archive_file",
     "search_archive",
     "finish_move",
+    "wait_for_moves",
+    "list_exported_guilds",
     "refresh_post_summaries",
     "get_archive_preview",
     "recheck_linked_answers",
