@@ -22,6 +22,8 @@ EXTRA_FIELDS = {
     "GuildWithCountsResponse": {"issue_url"},
     "GuildMemberResponse": {"holds"},  # Hearth's own
     "GuildTemplateChannelResponse": {"exact_type", "link_previews"},  # Hearth's own
+    "ThreadSearchResponse": {"users"},  # Hearth's own
+    "ThreadResponse": {"last_reply", "replied", "solved", "answer_id"},  # Hearth's own
     "ChannelFollowerWebhookResponse": {"last_used_at"},
     "PrivateApplicationResponse": {"summary"},
     "IntegrationApplicationResponse": {"summary"},
