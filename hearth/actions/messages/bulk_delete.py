@@ -19,7 +19,12 @@ from hearth.actions.messages.lost import delete_if_lost, record_missed_sweeps
 from hearth.actions.messages.moves.lookup import iter_moved
 from hearth.actions.messages.pages.erasure import sweep_page_edits
 from hearth.actions.messages.render import decode_messages, preload_messages
-from hearth.actions.messages.undo import UndoActionResolver, begin_deletion, retain_for_undo
+from hearth.actions.messages.undo import (
+    UndoActionResolver,
+    begin_deletion,
+    is_own_work,
+    retain_for_undo,
+)
 from hearth.core.errors import MESSAGE_TOO_OLD, SYSTEM_MESSAGE, UNAUTHORIZED, ApiError
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.idempotency import Action
@@ -62,10 +67,10 @@ async def bulk_delete_messages(scope: MessageScope, body: BulkDelete) -> None:
     targets = decode_messages(runtime.log.get_many(keys))
     if any(message.type in UNDELETABLE_TYPES for message in targets):
         raise ApiError(SYSTEM_MESSAGE)
+    own_ids = [message.id for message in targets if await is_own_work(scope, message)]
     if ids := [message.id for message in targets]:
         selection = MessageSelection([scope.channel.id], message_ids=ids)
         await delete_selection(scope, AuditAction.MESSAGE_BULK_DELETE, scope.channel.id, selection)
-    own_ids = [message.id for message in targets if message.author_id == scope.caller.user_id]
     if own_ids and scope.caller.kind == "user":
         await remember_erasures(scope, own_ids)
     for key in keys:

@@ -21,6 +21,7 @@ from hearth.actions.messages.undo import (
     UndoActionResolver,
     begin_deletion,
     erase_undo_copies,
+    is_own_work,
     retain_for_undo,
 )
 from hearth.core.errors import (
@@ -56,7 +57,7 @@ from hearth.runtime.scopes import AuditDraft, ChannelScope, GuildScope, MessageS
 async def delete_message(scope: MessageScope, message_id: int) -> None:
     """Delete your own message, or any message with MANAGE_MESSAGES.
 
-    Other users' messages are retained for undo. Deleting your own also erases any retained copy.
+    Other users' words are retained for undo. Deleting your own also erases any retained copy.
     """
     await preload_messages(scope, [(scope.channel.id, message_id)])
     deleted = scope.runtime.log.get(scope.channel.id, message_id) is None
@@ -74,6 +75,7 @@ async def delete_message(scope: MessageScope, message_id: int) -> None:
     if not is_author:
         scope.require(P.MANAGE_MESSAGES)
     await protect_shared_work(scope, message)
+    is_erased = await is_own_work(scope, message)
     scope.runtime.stamps.require_changeable([message_id])
     resolve_action = begin_deletion(scope, AuditAction.MESSAGE_DELETE, message.author_id)
     if not is_author and scope.snapshot.guild is not None:
@@ -90,7 +92,7 @@ async def delete_message(scope: MessageScope, message_id: int) -> None:
             scope.runtime.tasks.start(erase_undo_copies(scope, message_id), name="erase-copies")
         elif not is_author:
             await _notify_dm_author(scope, message)
-    if (is_author and scope.caller.kind == "user") or not scope.caller.user_id:
+    if (is_erased and scope.caller.kind == "user") or not scope.caller.user_id:
         await remember_erasures(scope, [message_id])
 
 

@@ -12,6 +12,7 @@ from hearth.actions.messages.files.attachments import attachment_rows
 from hearth.actions.messages.lost import cancel_missed_sweeps
 from hearth.actions.messages.notices import build_notices, tally_messages
 from hearth.actions.messages.pages.erasure import restore_page_edits
+from hearth.actions.messages.pages.index import is_shared_work
 from hearth.actions.messages.render import try_decode_message
 from hearth.core.commits import Entity
 from hearth.core.errors import ApiError
@@ -66,13 +67,19 @@ def begin_deletion(
 ) -> UndoActionResolver:
     """Start one action for all messages that the caller deletes now.
 
-    The caller's own messages are not kept, nor those that the operator deletes.
+    The caller's own messages are not kept, unless they are pages that others wrote in. Nor are
+    those that the operator deletes.
     """
     caller_id = scope.caller.user_id
     if not caller_id or scope.snapshot.guild is None:
         return lambda message: None
     action = new_moderator_action(scope, kind, target_id, id)
-    return lambda message: None if message.author_id == caller_id else action
+    return lambda message: None if message.author_id == caller_id and not message.page else action
+
+
+async def is_own_work(scope: GuildScope, message: Message) -> bool:
+    """Return whether only the caller wrote a message. They erase it without a copy for undo."""
+    return message.author_id == scope.caller.user_id and not await is_shared_work(scope, message)
 
 
 @asynccontextmanager
@@ -81,10 +88,12 @@ async def retain_for_undo(
 ) -> AsyncGenerator[list[Message]]:
     """Retain copies of one channel's messages, and yield those to delete immediately.
 
-    Skips messages that are already gone or whose action was undone.
+    Skips messages that are already gone or whose action was undone. Keeps no copy of the caller's
+    own work.
     """
     runtime = scope.runtime
-    actions = {action.id: action for message in messages if (action := action_of(message))}
+    kept = [item for item in messages if action_of(item) and not await is_own_work(scope, item)]
+    actions = {action.id: action for message in kept if (action := action_of(message))}
     if not actions:
         yield list(messages)
         return
@@ -93,7 +102,7 @@ async def retain_for_undo(
         actions |= {item.id: item for item in stored}
         new: list[Entity] = [action for action in actions.values() if action not in stored]
         actions_by_message = {
-            message.id: actions[action.id] for message in messages if (action := action_of(message))
+            message.id: actions[action.id] for message in kept if (action := action_of(message))
         }
         to_delete = [
             message
@@ -197,19 +206,26 @@ async def _load_mark_users(runtime: Runtime, message: Message, name: bytes) -> t
 
 async def erase_undo_copies(scope: ChannelScope, message_id: int) -> bool:
     """Erase the copies of a message for its author or the operator; return whether it had any."""
-    caller_id, channel_id = scope.caller.user_id, scope.channel.id
+    channel_id = scope.channel.id
     # Authors can delete their messages while the database is unavailable.
     with suppress(DatabaseUnavailableError, ApiError):
         copies = await scope.runtime.metadata.list_retained_copies(message_id)
         own = [
             copy
             for copy in copies
-            if copy.channel_id == channel_id and caller_id in (0, copy.author_id)
+            if copy.channel_id == channel_id and await _may_erase(scope, copy)
         ]
         if own:
             await scope.runtime.write([], own)
             return True
     return False
+
+
+async def _may_erase(scope: GuildScope, copy: RetainedMessage) -> bool:
+    if scope.caller.user_id != copy.author_id:
+        return not scope.caller.user_id
+    message = try_decode_message(copy.record)
+    return message is None or await is_own_work(scope, message)
 
 
 async def restore_messages(scope: GuildScope, action_ids: Sequence[int]) -> None:

@@ -24,7 +24,14 @@ from tests.support.actions.attachments import uploaded_file
 from tests.support.actions.erasure import remains
 from tests.support.actions.forums import make_forum
 from tests.support.actions.pages import Page
-from tests.support.actions.undo import WEEK_S, create_role, send_message, undo, wait_for_deletions
+from tests.support.actions.undo import (
+    WEEK_S,
+    create_role,
+    list_undoable,
+    send_message,
+    undo,
+    wait_for_deletions,
+)
 
 both = pytest.mark.parametrize("app", [1, 2], ids=["leader", "cluster"], indirect=True)
 
@@ -118,6 +125,43 @@ async def test_an_author_cannot_destroy_the_work_of_others(
     )
     await app.expect_error(errors.MISSING_PERMISSIONS, "delete_channel", BOB, channel_id=post_id)
     await page.call("delete_message", CAT)
+    app.clock.seconds += 60
+    await app.expect_error(errors.MISSING_PERMISSIONS, "delete_channel", BOB, channel_id=post_id)
+
+
+@pytest.mark.parametrize("is_bulk", [False, True])
+@pytest.mark.parametrize("text", ["one", "two!"], ids=["in the history", "in the text"])
+async def test_a_moderator_can_undo_deleting_their_own_page_that_others_wrote_in(
+    app: AppHarness, text: str, is_bulk: bool
+) -> None:
+    page, alone = await Page.create(app), await Page.create(app)
+    await page.edit(BOB, "two")
+    await page.edit(ANN, text)
+    if is_bulk:
+        body = {"messages": [each.at["message_id"] for each in (page, alone)]}
+        await app.call("bulk_delete_messages", ANN, body, channel_id=TEXT)
+    else:
+        await page.call("delete_message", ANN)
+        await alone.call("delete_message", ANN)
+    await wait_for_deletions(app)
+    await rejects(page, errors.UNKNOWN_MESSAGE, "delete_message", ANN)  # A retry erases nothing.
+    await undo(app, action_ids=[each["id"] for each in await list_undoable(app, user_id=ANN)])
+    await wait_for_deletions(app)
+    assert await page.history() == [(ANN, "one"), (BOB, "two"), (ANN, text)]
+    await rejects(alone, errors.UNKNOWN_MESSAGE, "get_message", ANN)
+
+
+async def test_a_post_that_starts_with_a_page_is_no_question(app: AppHarness) -> None:
+    forum_id = int((await make_forum(app, questions=True))["id"])
+    body = {"name": "FAQ", "message": {"content": "one"}}
+    post_id = int((await app.call("create_thread", ANN, body, channel_id=forum_id))["id"])
+    await Page.create(app, "A page among the replies", channel_id=post_id)
+    for count in (1, 0):
+        for status in ("open", "unanswered"):
+            query = {"status": status}
+            found = await app.call("thread_search", ANN, query=query, channel_id=forum_id)
+            assert len(found["threads"]) == count
+        await Page(app, post_id, post_id).share(ANN, GUILD)
 
 
 async def test_an_editor_cannot_delete_the_last_copy_of_older_work(app: AppHarness) -> None:
@@ -248,7 +292,7 @@ async def page_id(page: Page) -> int:
 @pytest.mark.parametrize("how", ["author", "moderator", "channel"])
 async def test_versions_go_with_their_page(app: AppHarness, how: str) -> None:
     page = await Page.create(app, "zqone0")
-    await page.edit(BOB, "zqtwo0")
+    await page.edit(ANN if how == "author" else BOB, "zqtwo0")
     if how == "channel":
         await app.call("delete_channel", CAT, channel_id=TEXT)
     else:

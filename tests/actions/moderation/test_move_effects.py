@@ -11,6 +11,7 @@ from hearth.actions.imports import export_writer
 from hearth.actions.messages.consumers import unread
 from hearth.actions.messages.render import try_fetch_message
 from hearth.actions.moderation.notices import load_notices
+from hearth.actions.operator import purge
 from hearth.actions.webhooks import crossposts
 from hearth.core.errors import MISSING_PERMISSIONS, MOVE_NOT_CONFIRMED, ApiError
 from hearth.core.operator.exports import ExportProgress
@@ -46,8 +47,16 @@ async def test_a_sweep_finds_a_message_that_moves_behind_it(
             await asyncio.create_task(moves.pop()())
         return await page(log, channel_id, *args, **kwargs)
 
+    async def move_and_delete(*args: Any) -> None:
+        if moves:
+            await asyncio.create_task(moves.pop()())
+        await request_deletion(*args)
+
     monkeypatch.setattr(type(app.log), "page", move_and_read)
     if sweep == "purge":
+        # A cluster reads an index of authors instead of pages.
+        request_deletion = purge._request_deletion
+        monkeypatch.setattr(purge, "_request_deletion", move_and_delete)
         await operate(app, "delete_user", "bob", purge=True)
     elif sweep == "ban":
         await Scene(app).ban()

@@ -25,7 +25,7 @@ async def test_files_are_listed_opened_and_searched(
     page = (await WebUser.open(browser, server, "ann", path=f"/channels/{guild}/{channel}")).page
 
     await button(page, "Media").click()
-    await page.get_by_role("radio", name="Files").check()
+    await expect(page.get_by_role("radio", name="Files")).to_be_checked()  # There are no images.
     rows = page.get_by_role("group", name="Files").get_by_role("listitem")
     await expect(rows).to_have_count(2)
     assert await violations(page, AXE.read_text()) == []

@@ -293,6 +293,12 @@ async def export_a_thread(week: Week) -> None:
     assert text.index("stage_45.py") < text.index(FIX) < text.index("encoding error")
 
 
+async def keep_the_answer_of_a_deleted_question(week: Week) -> None:
+    await week.bob.delete("/channels/{0}/messages/{0}".format(week.ids[CRASH]))
+    await expect(week.message("Since today")).to_have_count(0)
+    await expect(week.page.get_by_role("region", name="Answer")).to_contain_text("PYTHONUTF8")
+
+
 async def answer_a_ticket(week: Week) -> None:
     path = f"/channels/{week.ids['guild']}/{week.ids['general']}"
     bob = await WebUser.open(week.browser, week.server, "bob", path=path, **week.screen)
@@ -329,6 +335,7 @@ STEPS = (
     find_a_long_log,
     share_a_public_link,
     export_a_thread,
+    keep_the_answer_of_a_deleted_question,
     answer_a_ticket,
 )
 

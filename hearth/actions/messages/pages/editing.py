@@ -36,7 +36,7 @@ def is_editor_request(scope: ChannelScope, message: Message, body: MessageFields
 
 
 async def protect_shared_work(scope: ChannelScope, message: Message) -> None:
-    """Keep an author from deleting what others have written. Their deletions have no undo."""
+    """Keep an author from deleting what others have written, unless they are a moderator."""
     if await is_shared_work(scope, message) and not scope.has_permission(P.MANAGE_MESSAGES):
         raise ApiError(PAGE_HAS_COAUTHORS)
 

@@ -96,7 +96,7 @@ async def _sweep_page(
         is_edit = version.id != entry.page_id
         if sweep is None or not (is_edit and sweep.oldest <= version.id <= sweep.newest):
             continue
-        action = action_of(replace(message, author_id=version.author_id))
+        action = action_of(replace(message, author_id=version.author_id, page=None))
         if action is None or version.action_id is not None:
             removed.add(version.id)
             continue

@@ -115,9 +115,11 @@ class ErasureQueries(BaseQueries):
         return await self._select_from_threads("guild_id", user_ids, "GROUP BY guild_id")
 
     async def has_retained_replies(self, thread_id: int, owner_id: int) -> bool:
-        """Return whether an undo can bring back a message of someone else in a thread."""
+        """Return whether an undo can bring back a page, or someone else's message, in a thread."""
         statement = (
-            "SELECT 1 FROM kept_messages WHERE channel_id = ? AND coalesce(author_id, 0) <> ?"
+            "SELECT 1 FROM kept_messages WHERE channel_id = ? AND (coalesce(author_id, 0) <> ?"
+            " OR EXISTS (SELECT 1 FROM pages p"
+            " WHERE p.channel_id = kept_messages.channel_id AND p.message_id = kept_messages.id))"
         )
         return await self._value(statement, thread_id, owner_id) is not None
 

@@ -36,10 +36,14 @@ _REPLIED = (
     " ELSE other_reply_id <> 0 OR last_author_id NOT IN (0, channels.owner_id) END"
 )
 _HAS_COUNT = "EXISTS (SELECT 1 FROM thread_counts WHERE thread_id = channels.id AND"
+_IS_PAGE = (
+    "EXISTS (SELECT 1 FROM pages WHERE pages.channel_id = channels.id"
+    " AND pages.message_id = channels.id AND pages.title IS NOT NULL)"
+)
 _STATUSES = {
     "solved": f"{_HAS_COUNT} solved = 1)",
-    "open": f"NOT {_HAS_COUNT} solved = 1)",
-    "unanswered": f"NOT {_HAS_COUNT} (solved = 1 OR {_REPLIED}))",
+    "open": f"NOT {_HAS_COUNT} solved = 1) AND NOT {_IS_PAGE}",
+    "unanswered": f"NOT {_HAS_COUNT} (solved = 1 OR {_REPLIED})) AND NOT {_IS_PAGE}",
 }
 _IS_MERGED = (
     "locked = 1 AND EXISTS (SELECT 1 FROM message_locations m"

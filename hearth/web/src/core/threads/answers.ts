@@ -1,10 +1,10 @@
 // The states of a question in a forum.
-import type { Channel } from "../api/types.ts";
+import type { Channel, Message } from "../api/types.ts";
 
 export type PostStatus = "unanswered" | "open" | "solved";
 
-/** Return whether a post passes a filter. An unanswered post is also open. */
-export function hasStatus(post: Channel, status: PostStatus): boolean {
+/** Return whether a post passes a filter. An unanswered post is also open, and a shared page is neither. */
+export function hasStatus(post: Channel, status: PostStatus, first: Message | undefined): boolean {
   if (status === "solved") return Boolean(post.solved);
-  return !post.solved && (status === "open" || !post.replied);
+  return !post.solved && !first?.page && (status === "open" || !post.replied);
 }

@@ -16,7 +16,7 @@ export default function DeleteMessage(props: { message: Message; onClose: () => 
   return (
     <Dialog
       title={text.confirm.message.title}
-      intro={`${text.confirm.message[props.message.author.id === myId() ? "text" : "kept"]} ${copies.forward.deletedToo}`}
+      intro={`${text.confirm.message[props.message.author.id === myId() && !props.message.page?.has_coauthors ? "text" : "kept"]} ${copies.forward.deletedToo}`}
       onClose={props.onClose}
       onSubmit={() => {
         const gone = props.message;

@@ -169,7 +169,7 @@ function Text(props: Place): JSX.Element {
       {text() ? <Markdown class={styles.text} text={text()} guildId={guildId()} linksIssues={!isCopy(props.message)} onTask={actionsOf(props.message, props.channel).edit && onTask} /> : null}
       {more() ? (
         <MessageContext.Provider value={() => props.message}>
-          <Show when={!laidOut() && props.message.edited_timestamp}>
+          <Show when={!laidOut() && !props.message.page && props.message.edited_timestamp}>
             {(time) => (
               <span class={styles.edited} title={full(Date.parse(time()))}>
                 {words.edited}

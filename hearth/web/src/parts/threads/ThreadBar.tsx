@@ -59,7 +59,7 @@ export default function ThreadBar(props: { thread: Channel }): JSX.Element {
           <Button onClick={() => join(props.thread)}>{words().join}</Button>
         </Match>
       </Switch>
-      <IconButton icon="gear" label={words().menu} aria-haspopup="menu" aria-expanded={spot() !== null} onClick={(event) => setSpot(below(event.currentTarget, true))} />
+      <IconButton icon="dots" label={words().menu} aria-haspopup="menu" aria-expanded={spot() !== null} onClick={(event) => setSpot(below(event.currentTarget, true))} />
       <Show when={spot()}>{(at) => <Menu label={words().menu} at={at()} items={threadMenu(props.thread, at())} onClose={() => setSpot(null)} />}</Show>
     </div>
   );

@@ -7,6 +7,7 @@ import { hasStatus } from "../../core/threads/answers.ts";
 import { isArchived, isThread } from "../../core/threads/threads.ts";
 import type { Channel, Id } from "../../core/api/types.ts";
 import { channels, may } from "../../store/guilds/channels.ts";
+import { messages } from "../../store/messages/messages.ts";
 import { session } from "../../store/users/session.ts";
 import { isPinned } from "./rights.ts";
 
@@ -27,7 +28,7 @@ const wordsOf = (query: ThreadQuery) => query.name || query.text || query.simila
 /** Return whether a thread has the state and the tags of a query. Only the server compares words. */
 export function fits(thread: Channel, { archived, status, tag = [], tag_setting }: ThreadQuery): boolean {
   if (archived !== undefined && isArchived(thread) !== archived) return false;
-  if (status && !hasStatus(thread, status)) return false;
+  if (status && !hasStatus(thread, status, messages[thread.id])) return false;
   const has = (id: Id) => thread.applied_tags?.includes(id);
   return !tag.length || (tag_setting === "match_all" ? tag.every(has) : tag.some(has));
 }

@@ -50,6 +50,8 @@ export interface EditorProps {
   onPickEmoji?: (button: Element) => void;
   /** Called for Enter. Without this handler, on touch screens and in code blocks, Enter adds a line. */
   onSubmit?: () => void;
+  /** Whether the text is a document, which only Ctrl+Enter submits. */
+  multiline?: boolean;
   /** Gets the keys that the suggestion list leaves. Returns whether it used the key. */
   onKey?: (event: KeyboardEvent) => boolean;
   /** Gets each paste first, and prevents its default to take it. */
@@ -101,7 +103,7 @@ export function Editor(props: EditorProps): JSX.Element {
 
   function submits(keys: string): boolean {
     if (keys === "ctrl enter") return true;
-    return keys === "enter" && !touch() && codeAt(masked(model.doc()), model.selection().from) !== "block";
+    return keys === "enter" && !props.multiline && !touch() && codeAt(masked(model.doc()), model.selection().from) !== "block";
   }
 
   function handleKey(event: KeyboardEvent): boolean {

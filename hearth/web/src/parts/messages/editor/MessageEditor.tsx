@@ -1,15 +1,19 @@
-// A message while someone edits it. Enter saves the change, Escape cancels it.
+// A message while someone edits it. Enter saves the change (Ctrl+Enter in a shared page), Escape cancels it.
 import { createRoot, createSignal, type JSX, onMount, Show } from "solid-js";
 import { edit } from "../../../actions/messages/messages.ts";
 import { withdrawEdit } from "../../../actions/messages/unfinished.ts";
 import { convertEmoticons } from "../../../core/messages/editor/shorthand.ts";
 import { Refusal } from "../../../core/api/refusal.ts";
+import { PAGE_CHANGED } from "../../../core/api/schema.ts";
 import type { Message } from "../../../core/api/types.ts";
+import { common } from "../../../i18n/common.ts";
 import { composer } from "../../../i18n/composer.ts";
 import { messages } from "../../../i18n/messages.ts";
+import { pages } from "../../../i18n/pages.ts";
 import { setUnsavedEdit, storeEdit, unsavedEdits } from "../../../store/messages/edits.ts";
 import { channels } from "../../../store/guilds/channels.ts";
 import { emoticons } from "../../../store/shell/prefs.ts";
+import { Button } from "../../../ui/Button.tsx";
 import { slim, touch } from "../../../ui/media.ts";
 import { keepFocus } from "../../../ui/text/keepFocus.ts";
 import { attempt, say } from "../../../ui/toast.tsx";
@@ -82,11 +86,15 @@ export function MessageEditor(props: { message: Message; onDone: () => void }): 
     const submitted = unsaved();
     attempted.add(id);
     storeEdit(id, false);
-    await edit(message, content, consent, base()?.versionId).catch((error: unknown) => {
+    try {
+      await edit(message, content, consent, base()?.versionId);
+    } catch (error) {
       // An edit without a response stays stored with its request.
       storeEdit(id, !(error instanceof Refusal && error.status === 0) || unsaved() !== submitted);
+      // The conflict's card explains it.
+      if (error instanceof Refusal && error.code === PAGE_CHANGED && isOutdated()) return;
       throw error;
-    });
+    }
     // Text typed during the request is not saved yet.
     if (unsaved() === submitted) close();
     else if (unsaved() !== undefined && message.page?.editor_id === myId()) continueFromLatest(text());
@@ -112,6 +120,7 @@ export function MessageEditor(props: { message: Message; onDone: () => void }): 
       {messages.editor.cancel}
     </button>
   );
+  const links = () => (touch() ? [cancelButton(), saveButton()] : messages.editor.keys({ save: saveButton(), cancel: cancelButton() }));
   return (
     <div
       ref={(box) => standInForComposer(channelId, box)}
@@ -131,6 +140,7 @@ export function MessageEditor(props: { message: Message; onDone: () => void }): 
           noteWriting(channelId, `edit.${id}`, unsaved() !== undefined, true);
           setUnsavedEdit(id, { channelId, text: value, base: base() });
         }}
+        multiline={Boolean(props.message.page)}
         onSubmit={submit}
         onKey={(event) => {
           // The message row and the timeline have keys of their own.
@@ -145,8 +155,13 @@ export function MessageEditor(props: { message: Message; onDone: () => void }): 
       <Show when={props.message.attachments.length && props.message.author.id === myId()}>
         <EditedFiles message={props.message} />
       </Show>
-      <p class={styles.actions} onMouseDown={keepFocus}>
-        {touch() ? [cancelButton(), saveButton()] : messages.editor.keys({ save: saveButton(), cancel: cancelButton() })}
+      <p class={props.message.page ? styles.buttons : styles.actions} onMouseDown={keepFocus}>
+        <Show when={props.message.page} fallback={links()}>
+          <Button onClick={cancel}>{common.cancel}</Button>
+          <Button kind="primary" busy={isSaving()} onClick={submit}>
+            {pages.share.save}
+          </Button>
+        </Show>
       </p>
     </div>
   );

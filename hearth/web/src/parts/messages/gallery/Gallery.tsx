@@ -1,6 +1,6 @@
 // The panel with the images, files and links of a conversation, the newest first.
-import { type JSX, Match, Show, Switch } from "solid-js";
-import type { MediaPlace } from "../../../actions/messages/media/gallery.ts";
+import { type JSX, Match, onCleanup, Show, Switch } from "solid-js";
+import { findMedia, type MediaPlace } from "../../../actions/messages/media/gallery.ts";
 import type { Channel } from "../../../core/api/types.ts";
 import { isForum } from "../../../core/threads/threads.ts";
 import { ageGate } from "../../../i18n/ageGate.ts";
@@ -28,6 +28,19 @@ export default function Gallery(props: { channel: Channel }): JSX.Element {
   const guild = guildId ? { guildId } : undefined;
   const place = () => (tab() !== "images" && scope() === "guild" && guild) || here;
   const canRead = () => hasMessageAccess(props.channel) && may(props.channel, "READ_MESSAGE_HISTORY");
+  let isSettled = false;
+  onCleanup(() => (isSettled = true));
+  /** Open on the files if there are no images, unless the user has chosen a tab. */
+  async function preferFiles(): Promise<void> {
+    if (isSettled) return;
+    const found = await findMedia(here, ["file"]).catch(() => undefined);
+    if (!isSettled && found && "messages" in found && found.messages.length) setTab("files");
+    isSettled = true;
+  }
+  function choose(next: Tab): void {
+    isSettled = true;
+    setTab((last.tab = next));
+  }
   return (
     <Panel title={text.title}>
       <div class={styles.choices}>
@@ -40,7 +53,7 @@ export default function Gallery(props: { channel: Channel }): JSX.Element {
             ["files", text.tabs.files],
             ["links", text.tabs.links],
           ]}
-          onChange={(next) => setTab((last.tab = next))}
+          onChange={choose}
         />
         <Show when={guild && tab() !== "images"}>
           <Choice
@@ -55,7 +68,7 @@ export default function Gallery(props: { channel: Channel }): JSX.Element {
           />
         </Show>
       </div>
-      <Switch fallback={<Grid place={here} />}>
+      <Switch fallback={<Grid place={here} onEmpty={() => void preferFiles()} />}>
         <Match when={place() === here && !canRead()}>
           <Nothing icon="lock">{text.noHistory}</Nothing>
         </Match>

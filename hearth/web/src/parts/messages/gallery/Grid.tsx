@@ -1,5 +1,5 @@
 // Images and videos as a grid, which opens the viewer.
-import { createMemo, For, type JSX, onCleanup, Show } from "solid-js";
+import { createEffect, createMemo, For, type JSX, onCleanup, Show, untrack } from "solid-js";
 import type { MediaPlace } from "../../../actions/messages/media/gallery.ts";
 import { gallery as text } from "../../../i18n/gallery.ts";
 import { Nothing } from "../../shell/Panel.tsx";
@@ -10,7 +10,7 @@ import { GalleryTile } from "./GalleryTile.tsx";
 import { ListEnd } from "./ListEnd.tsx";
 import { createMediaList } from "./mediaList.ts";
 
-export function Grid(props: { place: MediaPlace }): JSX.Element {
+export function Grid(props: { place: MediaPlace; onEmpty: () => void }): JSX.Element {
   const list = createMediaList(props.place, ["image", "video"], filesOf);
   const pictures = createMemo(() => picturesOf(list.messages()));
   // Tiles are matched by key, so that a change elsewhere keeps their focus and their revealed spoilers.
@@ -38,6 +38,7 @@ export function Grid(props: { place: MediaPlace }): JSX.Element {
     if (list.phase() === "more") list.loadMore();
   }
 
+  createEffect(() => list.phase() === "all" && !list.messages().length && untrack(props.onEmpty));
   onCleanup(() => viewing() === opened && setViewing(null));
   return (
     <div class={styles.scroller} tabindex="0" role="group" aria-label={text.title}>

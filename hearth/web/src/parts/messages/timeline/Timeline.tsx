@@ -7,13 +7,14 @@ import { messages as texts } from "../../../i18n/messages.ts";
 import { isPost } from "../../../store/guilds/channels.ts";
 import { interacting } from "../../../store/messages/ephemeral.ts";
 import { HISTORY_END, placesAfterLoss } from "../../../store/messages/losses.ts";
-import { stretches } from "../../../store/messages/messages.ts";
+import { messages, stretches } from "../../../store/messages/messages.ts";
 import { seemsConnected } from "../../../store/users/session.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { Icon } from "../../../ui/Icon.tsx";
 import { oneStopEach } from "../../../ui/inside.ts";
 import { useShown } from "../../../ui/keepAlive.tsx";
 import { Invocations } from "../../bots/AnswerHosts.tsx";
+import { AnswerMark } from "../answers/AnswerMark.tsx";
 import { reactOnDoubleTap } from "../reactions/doubleTap.ts";
 import type { Scroller } from "./anchor.ts";
 import { Announcer } from "./Announcer.tsx";
@@ -116,6 +117,12 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
           </Show>
           <Show when={stretch()?.atStart}>
             <Beginning channel={props.channel} name={props.name} />
+            {/* The answer's card outlasts a deleted question. */}
+            <Show when={props.channel.solved && !messages[id]}>
+              <div class={styles.answer}>
+                <AnswerMark id={id} post={props.channel} onJump={(messageId) => void visit().jump(messageId)} />
+              </div>
+            </Show>
           </Show>
           <Show when={stretch() && !stretch()?.atStart}>
             <Waiting rows={4} offline={!seemsConnected()} failed={Boolean(visit().failure())} />
