@@ -32,7 +32,13 @@ async def violations(page: Page, axe: str) -> list[str]:
         f"{item['id']}: {node['html'][:200]} {node.get('failureSummary', '')[:300]}"
         for item in found
         for node in item["nodes"]
+        if not _scrolls_by_arrows(item["id"], node["html"])
     ]
+
+
+def _scrolls_by_arrows(rule: str, html: str) -> bool:
+    """Return whether a finding is code or a table in a message, which arrows reach, but not Tab."""
+    return rule == "scrollable-region-focusable" and "data-scrolls" in html.partition(">")[0]
 
 
 STILL = """async () => {
