@@ -158,4 +158,11 @@ async def test_technical_markup_is_typeset_ticked_and_quoted(
     await expect(page.locator("[data-composer]")).to_have_value("> Ask \\@everyone\n")
     await page.reload()
     await expect(page.get_by_role("checkbox", checked=True)).to_have_count(3)
+
+    await post(bob, channel, f"```\n{'wide ' * 100}\n```")
+    row = page.get_by_role("article").filter(has_text="wide wide")
+    await row.focus()
+    for _ in range(8):  # The arrows pass the author and the time first.
+        await page.keyboard.press("ArrowRight")
+    await expect(row.locator("code")).not_to_have_js_property("scrollLeft", 0)
     assert inspector.faults + reader.faults == []

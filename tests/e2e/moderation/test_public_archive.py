@@ -15,7 +15,9 @@ async def test_writers_see_that_a_channel_is_public(server, browser, clients):
     forum = (await api.post(f"/guilds/{guild}/channels", {"name": "help", "type": 15})).body["id"]
     ann = await WebUser.open(browser, server, "ann", path=f"/channels/{guild}/{forum}")
     inspector = Inspector()
-    page, notice = ann.page, ann.page.get_by_role("note")
+    page = ann.page
+    notice = page.get_by_role("note").filter(has_text="is public")
+    held_back = page.get_by_role("note").filter(has_text="Not on the web")
     await page.get_by_role("link", name="help").click(button="right")
     await page.get_by_role("menuitem", name="Edit channel").click()
     await page.get_by_role("radio", name="Public archive").check(force=True)
@@ -35,9 +37,11 @@ async def test_writers_see_that_a_channel_is_public(server, browser, clients):
     await expect(notice).to_contain_text("even from when a channel was private")
     await page.get_by_label("Show on the web").press("ArrowDown")  # Must not pass through "all".
     await expect(notice).to_contain_text("Your messages are hidden")
+    await expect(held_back).to_be_visible()
     await inspector.look(page, "notice")
     await api.put(f"/users/@me/archive-consents/{guild}", {"choice": "all"})
     await expect(notice).to_contain_text("Anyone can read")
+    await expect(held_back).to_have_count(0)
     await _join_from_post(server, browser, api, inspector, guild, forum, post)
     for enabled in (False, True):
         server.admin_call("change_server_settings", {"values": {"archive.enabled": enabled}})
