@@ -31,7 +31,9 @@ export function rowPlaces(channelId: Id, shown: Accessor<string[]>, newAfter: Ac
     if (message.flags & MessageFlag.EPHEMERAL) return { key, author: myId(), at, day: dayOf(at), alone: true };
     // A webhook with another name or picture begins a new group.
     const { id, username, avatar } = message.author;
-    return { key, author: isWebhook(message.author) ? `${id} ${avatar} ${username}` : id, at, day: dayOf(at), alone: message.type !== 0 || Boolean(message.moved) };
+    // A post's answer shows under its first message, which has the post's ID.
+    const alone = message.type !== 0 || Boolean(message.moved) || key === channelId;
+    return { key, author: isWebhook(message.author) ? `${id} ${avatar} ${username}` : id, at, day: dayOf(at), alone };
   };
   const places = createMemo<Map<string, Place>>((before) => {
     const next = new Map<string, Line>();

@@ -81,7 +81,11 @@ export function Post(props: Props): JSX.Element {
         </h3>
         <Show when={previewed()}>{(one) => <Preview message={one()} guildId={guildId} marker={props.marker} />}</Show>
         <Show when={channels[mergedId() ?? ""]}>
-          {(target) => <p class={styles.preview}>{moves.mergedInto({ place: <bdi>{placeName(target())}</bdi> })}</p>}
+          {(target) => (
+            <p class={styles.preview}>
+              <span>{moves.mergedInto({ place: <bdi>{placeName(target())}</bdi> })}</span>
+            </p>
+          )}
         </Show>
         <div class={`${card.meta} ${styles.meta}`}>
           <Solved post={props.post} />
