@@ -30,6 +30,7 @@ LINEAR = {
         prune_guild, update_member_verification, get_raid_protection, update_raid_protection,
         list_raid_queue, decide_raid_queue
     """,
+    "It compares who can read two channels, for each set of roles.": "move_messages",
     "It compares names. An index of them would cost every community memory.": """
         search_guild_members no match, request_guild_members no match, look_up_search_users,
         find_accounts no match, search_my_guilds_members no match, search_my_guilds_members query
@@ -129,7 +130,7 @@ UNMEASURED = {
     """,
     "It is a step for one channel or community, in a situation that no case creates.": """
         cancel_retention_rules, delete_messages_of, delete_orphaned_messages, enable_expressions,
-        recheck_linked_answers, refresh_post_summaries,
+        recheck_linked_answers,
         sweep_thread, delete_hidden_messages, revoke_hidden_access
     """,
     "It handles one batch of a change to more members than any case has.": """

@@ -44,11 +44,11 @@ _POSTS = "FROM channels WHERE parent_id = ? AND type = 11"
 
 # Skipping through the index is much cheaper than numbering every row.
 _CURSORS = f"""
-WITH RECURSIVE pages (first_id) AS (
+WITH RECURSIVE page_starts (first_id) AS (
     SELECT CAST(0 AS BIGINT) UNION ALL
     SELECT (SELECT id {_POSTS} AND id >= first_id ORDER BY id LIMIT 1 OFFSET ?)
-    FROM pages WHERE first_id IS NOT NULL
-) SELECT first_id FROM pages WHERE first_id > 0 ORDER BY first_id DESC
+    FROM page_starts WHERE first_id IS NOT NULL
+) SELECT first_id FROM page_starts WHERE first_id > 0 ORDER BY first_id DESC
 """  # noqa: S608
 
 
