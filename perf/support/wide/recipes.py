@@ -7,7 +7,7 @@ from hearth.core.messages.pages import MAX_PAGE_VERSIONS
 from perf.support.year_dataset import vocabulary
 from tests.demo.content import TECHNICAL
 from tests.support.growth.recipes import GROWTH_RECIPES
-from tests.support.sweeps.recipes import TEXT, after, result
+from tests.support.sweeps.recipes import after, result
 from tests.support.sweeps.tenant import Tenant
 
 MARKUP = {"content": "\n".join(TECHNICAL)}
