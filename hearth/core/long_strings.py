@@ -3,7 +3,7 @@
 The decoder would hold the GIL while it fills the memory of a whole string.
 """
 
-import secrets
+import hashlib
 from collections import deque
 from collections.abc import Sequence
 from typing import Any
@@ -24,8 +24,9 @@ def decode_in_steps(raw: bytes, long_strings: Sequence[range]) -> Any:
     parts: list[bytes] = []
     texts: dict[str, str] = {}
     end = 0
+    digest = hashlib.sha256(raw).hexdigest()  # No request can contain its own hash.
     for span in long_strings:
-        placeholder = secrets.token_hex()  # No request can imitate it.
+        placeholder = f"{digest}{span.start}"
         texts[placeholder] = _decode_string(raw, span)
         parts += raw[end : span.start - 1], msgspec.json.encode(placeholder)
         end = span.stop + 1

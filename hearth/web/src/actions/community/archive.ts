@@ -3,6 +3,8 @@ import { request } from "../../api/client.ts";
 import type { ArchiveConsentObject, ChannelArchiveForm } from "../../core/api/schema.ts";
 import type { Id } from "../../core/api/types.ts";
 
+export { isHeldBack } from "../../api/archivePage.ts";
+
 export const setChannelArchive = (channelId: Id, form: ChannelArchiveForm): Promise<void> =>
   request("PUT", `/channels/${channelId}/archive`, { body: form });
 

@@ -1,6 +1,6 @@
 // Says that a post of a published forum isn't on the web.
 import { createMemo, type JSX, Show } from "solid-js";
-import { isHeldBack } from "../../../api/archivePage.ts";
+import { isHeldBack } from "../../../actions/community/archive.ts";
 import type { Channel } from "../../../core/api/types.ts";
 import { archive as text } from "../../../i18n/archive.ts";
 import { consentVersion } from "../../../store/community/archive.ts";
