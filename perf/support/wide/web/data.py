@@ -173,11 +173,13 @@ class Filler:
             await self.call("POST", f"{messages}/{message}/reports", report, by=reporter)
         role = await self.create(f"{self.guild}/roles", {"permissions": str(P.MANAGE_THREADS)})
         await self.call("PUT", f"{self.guild}/members/{self.owner.id}/roles/{role}")
-        settings = {"channel_id": self.ids["channel"], "role_id": role}
+        # In the main channel, the requests would push its other threads out of the sidebar.
+        support = await self.create(f"{self.guild}/channels", {"name": "support"})
+        settings = {"channel_id": support, "role_id": role}
         await self.call("PUT", f"{self.guild}/contact", settings)
         for member in self.people("reports"):
             await self.call(
-                "POST", f"{self.channel}/contact", {"name": "Help"} | self.text(), by=member
+                "POST", f"/channels/{support}/contact", {"name": "Help"} | self.text(), by=member
             )
         await self.add_pages()
         for content in TECHNICAL:
