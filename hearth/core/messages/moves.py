@@ -8,9 +8,8 @@ from msgspec.structs import replace
 
 from hearth.core.bots.components.serialization import decode_components
 from hearth.core.bots.components.tree import walk_stored
-from hearth.core.guilds.channels import Channel, ChannelName, ChannelType
+from hearth.core.guilds.channels import Channel, ChannelName
 from hearth.core.guilds.models import Snapshot
-from hearth.core.guilds.readers import has_other_readers
 from hearth.core.ids import MAX_ID
 from hearth.core.imports.bridge.models import INBOUND
 from hearth.core.messages.models import (
@@ -153,22 +152,3 @@ def get_root(snapshot: Snapshot, channel: Channel) -> Channel:
 def lifts_age_restriction(snapshot: Snapshot, *, source: Channel, target: Channel) -> bool:
     """Return whether only `source` is age-restricted."""
     return bool(get_root(snapshot, source).nsfw and not get_root(snapshot, target).nsfw)
-
-
-def widens_audience(snapshot: Snapshot, *, source: Channel, target: Channel) -> bool:
-    """Return whether permissions or the age gate keep somebody out of `source` alone."""
-    is_lifted = lifts_age_restriction(snapshot, source=source, target=target)
-    return is_lifted or adds_readers(snapshot, source=source, target=target)
-
-
-def adds_readers(snapshot: Snapshot, *, source: Channel, target: Channel) -> bool:
-    """Return whether somebody may read `target` who can't read `source`."""
-    if source.type != ChannelType.PRIVATE_THREAD:
-        return has_other_readers(snapshot, get_root(snapshot, target), source=source)
-    if target.type != ChannelType.PRIVATE_THREAD or target.parent_id != source.parent_id:
-        return True
-    source_thread, target_thread = snapshot.thread(source.id), snapshot.thread(target.id)
-    if source_thread is None or target_thread is None:
-        return True
-    readers = filter(target_thread.admits, target_thread.members)
-    return not all(map(source_thread.admits, readers))

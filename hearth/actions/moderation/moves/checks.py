@@ -5,6 +5,7 @@ from collections.abc import Sequence
 
 from hearth.actions.community.archive.scope import ArchiveScope
 from hearth.actions.messages.render import decode_messages
+from hearth.actions.moderation.moves.audience import adds_readers, widens_audience
 from hearth.actions.moderation.retention.exemptions import is_importing
 from hearth.core.community.archive.rules import public_channel
 from hearth.core.errors import MAX_PINS, MESSAGE_NOT_MOVABLE, MOVE_NOT_CONFIRMED, ApiError
@@ -17,12 +18,10 @@ from hearth.core.messages.moves import (
     MoveForm,
     MoveObstacle,
     MoveWarning,
-    adds_readers,
     find_obstacle,
     get_root,
     lifts_age_restriction,
     relocate,
-    widens_audience,
 )
 from hearth.core.messages.pins import MAX_CHANNEL_PINS
 from hearth.core.operations import SYSTEM
@@ -117,7 +116,7 @@ async def _count_published(
     runtime, params = scope.runtime, {"channel_id": get_root(scope.snapshot, target).id}
     archive = ArchiveScope(runtime, scope.aggregate, SYSTEM, {**scope.params, **params})
     archive.authorize()
-    is_widening = widens_audience(scope.snapshot, source=scope.channel, target=target)
+    is_widening = await widens_audience(scope.snapshot, source=scope.channel, target=target)
     moved = [relocate(message, target.id, is_widening=is_widening) for message in messages]
     public = await archive.filter_public(moved, with_forwards=True)
     if target.is_thread:  # A post is hidden along with its first message.
@@ -131,7 +130,7 @@ async def _count_published(
 async def list_warnings(scope: MessageScope, target: Channel) -> list[MoveWarning]:
     """Return what a move exposes the messages to. Reject one that would keep them longer."""
     snapshot, source, warnings = scope.snapshot, scope.channel, list[MoveWarning]()
-    if adds_readers(snapshot, source=source, target=target):
+    if await adds_readers(snapshot, source=source, target=target):
         warnings.append("readers")
     if lifts_age_restriction(snapshot, source=source, target=target):
         warnings.append("age_restriction")

@@ -8,6 +8,7 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
+from hearth.actions.moderation.moves.audience import widens_audience
 from hearth.actions.moderation.moves.checks import (
     list_warnings,
     refusal,
@@ -20,7 +21,7 @@ from hearth.actions.threads.forum_tags import validate_tags
 from hearth.core.guilds.channels import Channel
 from hearth.core.imports.bridge.audience import bridged_root
 from hearth.core.messages.models import Message
-from hearth.core.messages.moves import MoveForm, MoveObject, widens_audience
+from hearth.core.messages.moves import MoveForm, MoveObject
 from hearth.core.moderation.undo.models import PostMoved
 from hearth.core.threads.events import ThreadCreate, ThreadDelete
 from hearth.core.threads.models import PINNED
@@ -38,7 +39,7 @@ async def move_post(
     if is_synced or bridged_root(scope.snapshot, post):
         raise refusal("synced", messages[0])
     # Its messages aren't rewritten, so nothing would keep them out of the public archive.
-    if widens_audience(scope.snapshot, source=post, target=forum):
+    if await widens_audience(scope.snapshot, source=post, target=forum):
         raise refusal("wider_forum")
     require_author_access(forum_scope, messages)
     tag_ids = validate_tags(forum_scope, forum, body.applied_tags or [])

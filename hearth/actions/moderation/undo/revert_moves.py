@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from msgspec.structs import replace
 
 from hearth.actions.messages.render import decode_messages
+from hearth.actions.moderation.moves.audience import widens_audience
 from hearth.actions.moderation.moves.finish import PendingMove, move_steps
 from hearth.actions.moderation.moves.plan import MovePlan, plan_move
 from hearth.actions.moderation.moves.posts import plan_post_move, with_forum
@@ -12,7 +13,7 @@ from hearth.actions.moderation.undo.step import UndoStep
 from hearth.core.guilds.channels import Channel
 from hearth.core.ids import first_id
 from hearth.core.messages.models import USER_MESSAGE_TYPES, Message
-from hearth.core.messages.moves import MAX_MOVED_MESSAGES, widens_audience
+from hearth.core.messages.moves import MAX_MOVED_MESSAGES
 from hearth.core.moderation.undo.forms import EffectStatus
 from hearth.core.moderation.undo.models import MessagesMoved, PostMoved
 from hearth.core.permissions import P
@@ -48,7 +49,7 @@ async def revert_post_move(step: UndoStep, effect: PostMoved) -> None:
     if not (post and source and _exists(step, post.id) and _exists(step, source.id)):
         status = "gone"
     elif post.parent_id != effect.target_id or (
-        _widens(step, source=post, target=source) and _has_later_text(step, messages)
+        _has_later_text(step, messages) and await _widens(step, source=post, target=source)
     ):
         status = "changed"
     else:
@@ -78,12 +79,12 @@ def _exists(step: UndoStep, channel_id: int) -> bool:
     return not channel.is_thread or step.draft.channels.get(channel.parent_id or 0) is not None
 
 
-def _widens(step: UndoStep, *, source: Channel, target: Channel) -> bool:
+async def _widens(step: UndoStep, *, source: Channel, target: Channel) -> bool:
     snapshot = step.scope.snapshot
     root_ids = {each.parent_id if each.is_thread else each.id for each in (source, target)}
     if not root_ids <= snapshot.channels.keys():
         return True  # The same undo restores a channel.
-    return widens_audience(snapshot, source=source, target=target)
+    return await widens_audience(snapshot, source=source, target=target)
 
 
 async def _list_in_target(step: UndoStep, effect: MessagesMoved) -> list[int]:
@@ -122,7 +123,7 @@ async def plan_move_back(
         move=effect,
         action_id=step.action.id,
         user_id=scope.caller.user_id,
-        is_widening=_widens(step, source=target, target=source),
+        is_widening=await _widens(step, source=target, target=source),
         is_undo=True,
     )
     return plan, move_steps(scope, pending)
