@@ -66,6 +66,8 @@ OPAQUE = [
     ("api/remotes.ts", "GET {}"),
     *[("api/watchedFetch.ts", "GET {}")] * 5,
     *[("views/console/calls.ts", CONSOLE + UNKNOWN)] * 2,
+    # A page of the public archive.
+    ("api/archivePage.ts", "HEAD /archive/{}/{}"),
     # URLs that the server supplies.
     ("api/loadFile.ts", "GET {}"),
     ("actions/users/ownData.ts", "GET {}"),

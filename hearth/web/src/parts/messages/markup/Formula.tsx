@@ -1,22 +1,10 @@
 // A formula. Its TeX shows as code until the typesetter has loaded, and stays if it's invalid.
-import { createSignal, type JSX, Show } from "solid-js";
-import styles from "./Markdown.module.css";
+import { createMemo, createSignal, type JSX } from "solid-js";
 
 export function Formula(props: { tex: string; isBlock: boolean; children: JSX.Element }): JSX.Element {
   const { tex, isBlock } = props;
-  const [math, setMath] = createSignal<Element>();
-  import("./typeset.ts").then(({ typeset }) => setMath(typeset(tex, isBlock))).catch(() => {});
-  return (
-    <Show when={math()} fallback={props.children}>
-      <span
-        class={styles.formula}
-        dir="ltr"
-        tabindex={isBlock ? 0 : undefined}
-        data-scrolls={isBlock ? "" : undefined}
-        data-tex={tex}
-      >
-        {math()}
-      </span>
-    </Show>
-  );
+  const [typesetter, setTypesetter] = createSignal<typeof import("./typeset.tsx")>();
+  import("./typeset.tsx").then(setTypesetter).catch(() => {});
+  const formula = createMemo(() => typesetter()?.typeset(tex, isBlock));
+  return <>{formula() ?? props.children}</>;
 }
