@@ -93,7 +93,7 @@ test("attachments are removed, described and marked as spoilers", () => {
 test("the message editor removes one file, after a confirmation", async () => {
   const confirm = vi.spyOn(dialogs, "confirm");
   const attachments = ["a", "b"].map((id) => ({ id, filename: id }));
-  render(() => <MessageEditor message={message(M1, { attachments })} onDone={() => {}} />);
+  render(() => <MessageEditor message={message(M1, { attachments, author: ann })} onDone={() => {}} />);
   fireEvent.click(await screen.findByLabelText("Remove a", {}, { timeout: 30_000 }));
   expect(bodies).toEqual([]);
   await confirm.mock.lastCall?.[0].run();

@@ -36,6 +36,7 @@ beforeEach(() => {
   writes = [];
   vi.stubGlobal("fetch", (url: string, { method = "GET", body }: { method?: string; body?: string } = {}) => {
     if (url === "/trust/facts") return Promise.resolve(Response.json(null));
+    if (url.includes("/moved-messages/")) return Promise.resolve(Response.json({ message: null }));
     if (method === "GET") return Promise.resolve(stored ? Response.json(stored) : Response.json({}, { status: 403 }));
     writes.push(JSON.parse(body ?? "null"));
     return Promise.resolve(Response.json({ code: "abc" }));

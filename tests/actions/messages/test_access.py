@@ -72,7 +72,7 @@ def test_every_event_about_messages_goes_to_those_with_access() -> None:
     own = {"MESSAGE_ACK", "MESSAGE_REMINDER_DUE"}
     expected = {name for name in EVENTS if name.startswith("MESSAGE_")} - own
     expected |= {"CHANNEL_PINS_UPDATE", "TYPING_START", "MESSAGES_RESTORE"}
-    expected |= {"AUTO_MODERATION_ACTION_EXECUTION"}
+    expected |= {"AUTO_MODERATION_ACTION_EXECUTION", "POST_SUMMARY_UPDATE"}
     assert {name for name, kind in EVENTS.items() if kind.to == "messages"} == expected
 
 

@@ -74,6 +74,11 @@ export const messageRows: Table = {
     MESSAGE_DELETE_BULK({ sets }) {
       sets({ ids: [M1, M2], channel_id: TEXT }, createRoot(() => watchDeletion(M2)), true);
     },
+    MESSAGES_RESTORE({ sets }) {
+      const isDeleted = createRoot(() => watchDeletion(M1));
+      receive("MESSAGE_DELETE", { id: M1, channel_id: TEXT });
+      sets({ ids: [M1], channel_id: TEXT }, isDeleted, false);
+    },
   },
   "store/messages/previews.ts": {
     READY: dropsPreview(ready()),

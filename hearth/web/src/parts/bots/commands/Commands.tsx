@@ -98,11 +98,12 @@ export default function Commands(props: Props): JSX.Element {
   const isPickingPage = () => listing() && builtin() === "reply" && !rows().length;
   const pageRows = createMemo(() => (isPickingPage() ? findByTitle(pages(), typed().slice("reply".length)) : []));
   const pageList = navigation(pageRows, () => 0);
+  const draftText = createMemo(() => props.text);
   const insertPage = (page: PageSummaryObject) => {
-    const source = props.text;
+    const source = draftText();
     void attempt(async () => {
       const { content } = await getMessage(page.channel_id, page.message_id);
-      if (props.text === source) props.write(content);
+      if (draftText() === source) props.write(content);
     });
   };
   const handlePageKey = (event: KeyboardEvent) => {
