@@ -1,6 +1,7 @@
 // @vitest-environment happy-dom
 // Tasks, issue links, math and quotes in rendered Markdown.
 import { cleanup, fireEvent, render, screen } from "@solidjs/testing-library";
+import temml from "temml";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { isClearMatch } from "../src/core/messages/editor/completion.ts";
 import { nextLine } from "../src/core/messages/editor/format.ts";
@@ -87,9 +88,38 @@ test.each([
   String.raw`x\label{root}`,
   String.raw`\begin{alignedat}{1000} a \end{alignedat}`,
   String.raw`\begin{aligned\relax at}{1000} a \end{alignedat}`,
+  String.raw`\pdv{f}{\de f\a{x}\a}`,
+  String.raw`\pdv{f}{\be gin{alignedat}{1000} a \end{alignedat}}`,
+  String.raw`\set{#1#1}{x}`,
+  String.raw`\ce{$#1#1$}{x}`,
+  String.raw`\tag{x}\df@tag`,
   "x".repeat(2001),
   `${"\\left(".repeat(50)}x${"\\right)".repeat(50)}`,
 ])("formula %# stays code", (tex) => expect(parseTex(tex, true)).toBeUndefined());
+
+test.each([
+  [String.raw`\mathllap{`, "}"],
+  [String.raw`\cancelto{0}{`, "}"],
+  [String.raw`\bordermatrix{&a\\b&`, "}"],
+])("%s works, but is refused before its nested copies are built", (open, close) => {
+  expect(parseTex(`${open}x${close}`, true)).toBeDefined();
+  const build = vi.spyOn(temml, "__renderToMathMLTree");
+  expect(parseTex(`${open.repeat(12)}x${close.repeat(12)}`, true)).toBeUndefined();
+  expect(build).not.toHaveBeenCalled();
+  build.mockRestore();
+});
+
+test.each([String.raw`\ce{^{14}C + HC#CH -> 2H2O}`, String.raw`\Set{x | x > 0} \tag{1}`, String.raw`\pdv{f}{x,y}`])(
+  "%s is typeset",
+  (tex) => expect(parseTex(tex, true)).toBeDefined(),
+);
+
+test("a matrix is refused before its rows are padded", () => {
+  const build = vi.spyOn(temml, "__renderToMathMLTree");
+  expect(parseTex(`\\begin{matrix}${"&".repeat(500)}${"\\\\a".repeat(300)}\\end{matrix}`, true)).toBeUndefined();
+  expect(build).not.toHaveBeenCalled();
+  build.mockRestore();
+});
 
 function quote(text: string, narrow?: (range: Range, root: Element) => void): string {
   const { container } = render(() => <Markdown text={text} guildId={GUILD} />);
