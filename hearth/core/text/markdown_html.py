@@ -17,6 +17,9 @@ from hearth.core.text.unicode import normalize, unicode_pattern
 FOLDED_LINES = 15
 """A longer code block shows only so many lines at first. The stylesheet has their height."""
 
+BULLET = "• "
+"""Starts an unnumbered item in plain text, as in the client's previews."""
+
 _STYLES = {"**": "strong", "*": "em", "_": "em", "__": "u", "~~": "s"}
 _BLOCKS = {">": "blockquote", "#": "h2", "##": "h3", "###": "h4", "-#": "small"}
 
@@ -98,7 +101,8 @@ class HtmlRenderer(NamedTuple):
             if kind in ("bullet", "table") or (kind == "open" and text in _BLOCKS):
                 _drop_line_break(parts)
             if kind == "bullet":
-                parts.append(Fragment("", f"\n{text}", text))
+                sign = text if "." in text else BULLET
+                parts.append(Fragment("", f"\n{sign}", text))
             elif kind == "task":
                 item = parts.pop()
                 parts.append(Fragment(_task_box(text), item.text + text, item.bullet))

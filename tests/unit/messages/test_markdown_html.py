@@ -35,6 +35,7 @@ def test_the_structure_agrees_with_the_client():
         (":x: `:x:` <a:e:5>", 'src="/cdn/emojis/5.webp', "❌ :x: :e:"),
         ("<t:0:R>", '"1970-01-01T00:00:00+00:00"', "Jan 01, 1970, 00:00 UTC"),
         ("<t:9999999999999>", "<time>", "unknown"),
+        ("- a\n* [x] b", "<li>a", "• a\n\n• ☑ b"),
         ("1. a\n1. b", "<li>b", "1. a\n\n1. b"),
         ("1. a\n7. b", '<li value="7">b', "1. a\n\n7. b"),
         ("[bank.com](https://a.test)", ">https://a.test</a>)", "bank.com"),

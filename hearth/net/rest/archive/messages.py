@@ -14,7 +14,7 @@ from hearth.core.messages.embeds import LINK_SCHEMES, url_problem
 from hearth.core.messages.files.attachments import Attachment
 from hearth.core.messages.files.images import IMAGE_MIME_TYPES
 from hearth.core.messages.limits import MAX_MESSAGE_LENGTH
-from hearth.core.text.markdown_html import Fragment, HtmlRenderer, page_link
+from hearth.core.text.markdown_html import BULLET, Fragment, HtmlRenderer, page_link
 from hearth.core.text.markup import Markup, fill, join, lines, tag
 from hearth.core.text.unicode import ellipsize, single_line
 
@@ -87,7 +87,7 @@ def _render_group(renderer: HtmlRenderer, parts: Iterable[ArchivePart]) -> tuple
         rendered = [_render_part(renderer, part) for part in group if part.text]
         html = [tag("li" if is_answer else "div", item.html) for item in rendered]
         blocks += [tag("ul", *html)] if is_answer else html
-        texts += [f"- {item.text}" if is_answer else item.text for item in rendered]
+        texts += [BULLET + item.text if is_answer else item.text for item in rendered]
     return join(*blocks), texts
 
 
