@@ -43,6 +43,7 @@ export const welcome = texts("welcome", {
     contributor: "Contributor",
   },
   categories: { texts: "Text Channels", voices: "Voice Channels" },
+  tags: { setup: "Setup", usage: "Usage", bug: "Bug" },
   edit: "Edit channels and roles",
   channels: {
     title: "Channels",

@@ -25,8 +25,21 @@ const POSTING = bits("SEND_MESSAGES", "CREATE_PUBLIC_THREADS", "CREATE_PRIVATE_T
 const PERMISSIONS = {
   admin: bits("ADMINISTRATOR"),
   moderator: bits(
-    "KICK_MEMBERS", "BAN_MEMBERS", "MODERATE_MEMBERS", "MANAGE_MESSAGES", "PIN_MESSAGES", "MANAGE_THREADS", "MANAGE_NICKNAMES",
-    "MUTE_MEMBERS", "DEAFEN_MEMBERS", "MOVE_MEMBERS", "VIEW_AUDIT_LOG", "MENTION_EVERYONE", "CREATE_EVENTS", "MANAGE_EVENTS", "BYPASS_SLOWMODE",
+    "KICK_MEMBERS",
+    "BAN_MEMBERS",
+    "MODERATE_MEMBERS",
+    "MANAGE_MESSAGES",
+    "PIN_MESSAGES",
+    "MANAGE_THREADS",
+    "MANAGE_NICKNAMES",
+    "MUTE_MEMBERS",
+    "DEAFEN_MEMBERS",
+    "MOVE_MEMBERS",
+    "VIEW_AUDIT_LOG",
+    "MENTION_EVERYONE",
+    "CREATE_EVENTS",
+    "MANAGE_EVENTS",
+    "BYPASS_SLOWMODE",
   ),
   label: "0",
 };
@@ -37,14 +50,19 @@ const [EVERYONE, TEXTS, VOICES] = ["0", "1", "2"];
 
 /** Return the channels that have a name, with the name that the server will give them. */
 export function channelsOf(starter: Starter): StarterChannel[] {
-  const named = starter.channels.map(({ name, kind }) => ({ kind, name: kind === "voice" ? name.trim() : name.trim().toLowerCase().replace(/\s+/g, "-") }));
+  const named = starter.channels.map(({ name, kind }) => ({
+    kind,
+    name: kind === "voice" ? name.trim() : name.trim().toLowerCase().replace(/\s+/g, "-"),
+  }));
   return named.filter((one) => one.name);
 }
 
 /** Return the roles that have a name, with their colours. The strongest is first, so no role can remove a stronger one's members. */
 export function rankedRoles(starter: Starter): (StarterRole & { color: number })[] {
   return ROLE_KINDS.flatMap((kind) =>
-    starter.roles.filter((one) => one.kind === kind && one.name.trim()).map((one, at) => ({ kind, name: one.name.trim(), color: COLOURS[kind][at % COLOURS[kind].length] as number })),
+    starter.roles
+      .filter((one) => one.kind === kind && one.name.trim())
+      .map((one, at) => ({ kind, name: one.name.trim(), color: COLOURS[kind][at % COLOURS[kind].length] as number })),
   );
 }
 
@@ -53,8 +71,8 @@ export function entranceOf(channels: StarterChannel[]): StarterChannel | undefin
   return channels.find((one) => one.kind === "text") ?? channels.find((one) => one.kind === "readOnly");
 }
 
-/** Return the channels and roles of the request that creates a community. `categories` has the names of the two categories. */
-export function starterForm(starter: Starter, categories: { texts: string; voices: string }) {
+/** Return the channels and roles of the request that creates a community. A help forum gets the `tags`. */
+export function starterForm(starter: Starter, categories: { texts: string; voices: string }, tags: string[] = []) {
   const ranked = rankedRoles(starter).map((one, at) => ({ ...one, id: String(at + 1) }));
   const onlyStaff = (what: string) => [
     { id: EVERYONE, type: 0, allow: "0", deny: what },
@@ -63,17 +81,48 @@ export function starterForm(starter: Starter, categories: { texts: string; voice
   const rules = { text: [], questions: [], voice: [], readOnly: onlyStaff(POSTING), staff: onlyStaff(bits("VIEW_CHANNEL")) };
   const named = channelsOf(starter);
   const idOf = (one: StarterChannel) => String(10 + named.indexOf(one));
-  const forumFields = (one: StarterChannel) => (one.kind === "questions" ? { type: ChannelType.FORUM, questions: true } : {});
+  const forum = { type: ChannelType.FORUM, questions: true, available_tags: tags.map((name) => ({ name })) };
+  const forumFields = (one: StarterChannel) => (one.kind === "questions" ? forum : {});
   const category = (id: string, name: string, type: number, inside: StarterChannel[]) =>
     inside.length
-      ? [{ id, name, type: ChannelType.CATEGORY }, ...inside.map((one) => ({ id: idOf(one), name: one.name, type, parent_id: id, permission_overwrites: rules[one.kind], ...forumFields(one) }))]
+      ? [
+          { id, name, type: ChannelType.CATEGORY },
+          ...inside.map((one) => ({
+            id: idOf(one),
+            name: one.name,
+            type,
+            parent_id: id,
+            permission_overwrites: rules[one.kind],
+            ...forumFields(one),
+          })),
+        ]
       : [];
   const entrance = entranceOf(named);
   return {
-    roles: [{ id: EVERYONE }, ...ranked.reverse().map(({ id, name, kind, color }) => ({ id, name, color, permissions: PERMISSIONS[kind], hoist: kind !== "label", mentionable: true }))],
+    roles: [
+      { id: EVERYONE },
+      ...ranked.reverse().map(({ id, name, kind, color }) => ({
+        id,
+        name,
+        color,
+        permissions: PERMISSIONS[kind],
+        hoist: kind !== "label",
+        mentionable: true,
+      })),
+    ],
     channels: [
-      ...category(TEXTS, categories.texts, ChannelType.TEXT, named.filter((one) => one.kind !== "voice")),
-      ...category(VOICES, categories.voices, ChannelType.VOICE, named.filter((one) => one.kind === "voice")),
+      ...category(
+        TEXTS,
+        categories.texts,
+        ChannelType.TEXT,
+        named.filter((one) => one.kind !== "voice"),
+      ),
+      ...category(
+        VOICES,
+        categories.voices,
+        ChannelType.VOICE,
+        named.filter((one) => one.kind === "voice"),
+      ),
     ],
     system_channel_id: entrance && idOf(entrance),
   };
