@@ -12,6 +12,7 @@ from msgspec.structs import replace
 
 from hearth.core.backups.manifest import MESSAGES_FILE
 from hearth.core.messages.models import Message, MessageFlag
+from hearth.core.messages.pages import SharedPage
 from hearth.core.messages.record import (
     CorruptRecordError,
     add_checksum,
@@ -59,8 +60,8 @@ def keep_edits(restored: Path, log: Path | None, newer: Path, newer_uri: str) ->
     if not is_log_intact(newer, check_messages=False):
         return [EDITS_NOT_KEPT]
     try:
-        retained = _read_retained(newer_uri)
-        edits = _rewrite(log, newer / MESSAGES_FILE, retained, _read_bot_ids(restored))
+        retained, moves = _read_retained(newer_uri), _read_moves(newer_uri)
+        edits = _rewrite(log, newer / MESSAGES_FILE, retained, moves, _read_bot_ids(restored))
     except lmdb.Error as error:
         logger.warning("edits not carried over reason=%s", error)
         return [EDITS_NOT_KEPT]
@@ -109,6 +110,17 @@ def _read_retained(newer: str) -> dict[bytes, bytes]:
     return {}
 
 
+def _read_moves(newer: str) -> dict[int, int]:
+    """Return the channels of moved messages, by message ID."""
+    try:
+        with closing(sqlite3.connect(newer, uri=True)) as sql:
+            if column_names(sql, "message_locations"):
+                return dict(sql.execute("SELECT id, channel_id FROM message_locations"))
+    except sqlite3.DatabaseError as error:
+        tolerate_corruption(error, "list of moved messages")
+    return {}
+
+
 @contextmanager
 def _open(path: Path, *, write: bool = False) -> Generator[lmdb.Transaction]:
     # In the worst case, every page is copied.
@@ -129,11 +141,11 @@ def _open(path: Path, *, write: bool = False) -> Generator[lmdb.Transaction]:
 
 
 def _rewrite(
-    log: Path, newer: Path, retained: dict[bytes, bytes], bot_ids: set[int]
+    log: Path, newer: Path, retained: dict[bytes, bytes], moves: dict[int, int], bot_ids: set[int]
 ) -> list[tuple[Message, Message]]:
     """Store the edited messages. Return each as it was before, and as it is now."""
     with _open(log) as old_log, _open(newer) as new_log:
-        found = _find_edits(old_log, new_log, retained)
+        found = _find_edits(old_log, new_log, retained, moves)
         edits = [(old, new) for old, new in found if old.author_id not in bot_ids]
     if not edits:
         return []
@@ -145,16 +157,24 @@ def _rewrite(
 
 
 def _find_edits(
-    old_log: lmdb.Transaction, new_log: lmdb.Transaction, retained: dict[bytes, bytes]
+    old_log: lmdb.Transaction,
+    new_log: lmdb.Transaction,
+    retained: dict[bytes, bytes],
+    moves: dict[int, int],
 ) -> Iterator[tuple[Message, Message]]:
     for raw_key, stored in old_log.cursor():
         key = bytes(raw_key)
-        later = new_log.get(key)
-        if later == stored or (later is None and key not in retained):
+        later_key, later = key, new_log.get(key)
+        if later is None and key not in retained:
+            channel_id, id = message_key.unpack(key)
+            later_key = message_key.pack(moves.get(id, channel_id), id)
+            later = new_log.get(later_key)
+        if later == stored or (later is None and later_key not in retained):
             continue
         with suppress(CorruptRecordError):
             old = decode_record(verify_checksum(key, stored))
-            new = decode_record(retained[key] if later is None else verify_checksum(key, later))
+            record = retained[later_key] if later is None else verify_checksum(later_key, later)
+            new = decode_record(record)
             if (edited := _with_edits(old, new)) != old:
                 yield old, edited
 
@@ -170,8 +190,19 @@ def _with_edits(old: Message, new: Message) -> Message:
         return old
     remaining = {file.id for file in new.attachments}
     files = tuple(file for file in old.attachments if file.id in remaining)
+    if new.channel_id != old.channel_id:
+        # A move is undone, and its later text may not be meant for the old channel's readers.
+        return replace(old, attachments=files, page=_with_common_roles(old.page, new.page))
     # The roles that may edit a page change without an edit.
-    edited = replace(old, attachments=files, page=new.page)
+    edited = replace(old, attachments=files, page=_with_common_roles(new.page, old.page))
     if new.edited_at_ms == old.edited_at_ms:
         return edited
     return replace(edited, **{name: getattr(new, name) for name in _EDITED_FIELDS})
+
+
+def _with_common_roles(page: SharedPage | None, other: SharedPage | None) -> SharedPage | None:
+    """Return a page with only the roles that both sides let edit it, like any other grant."""
+    if page is None:
+        return None
+    allowed_ids = other.role_ids if other else ()
+    return replace(page, role_ids=tuple(id for id in page.role_ids if id in allowed_ids))
