@@ -79,12 +79,16 @@ async def test_a_post_gains_no_readers_and_loses_no_authors(
     assert await refuse(app, MESSAGE_NOT_MOVABLE, post, adult) == "synced"
 
 
-@pytest.mark.parametrize("since", ["nothing", "reply", "edit"])
+@pytest.mark.parametrize("since", ["nothing", "reply", "edit", "move"])
 async def test_an_undo_shows_nobody_what_was_written_since(app: AppHarness, since: str) -> None:
     post = await ask(app, await channel(app, type=15), ANN)
     closed = await channel(app, type=15, permission_overwrites=CLOSED)
+    staff_post = await ask(app, closed, ANN)
+    older = await say(app, ANN, "secret", staff_post)
     moved = await move(app, None, closed, post, ANN)
-    if since == "reply":
+    if since == "move":
+        await move(app, [older], post, staff_post, ANN)
+    elif since == "reply":
         await say(app, ANN, "secret", post)
     elif since == "edit":
         at = {"channel_id": post, "message_id": post}

@@ -47,7 +47,11 @@ async def move_post(
     await require_accepted(scope, body, await list_warnings(scope, moved), messages, moved)
 
     effect = PostMoved(
-        id=post.id, source_id=post.parent_id or 0, target_id=forum.id, tag_ids=post.applied_tags
+        id=post.id,
+        source_id=post.parent_id or 0,
+        target_id=forum.id,
+        tag_ids=post.applied_tags,
+        message_ids=tuple(message.id for message in messages),
     )
     action = new_move_action(scope, effect)
     plan = await plan_post_move(scope, messages, before=post, after=moved, action_id=action.id)

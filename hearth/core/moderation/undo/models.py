@@ -130,12 +130,13 @@ class MessagesMoved(Struct, frozen=True, tag="messages_moved", kw_only=True):
 
 
 class PostMoved(Struct, frozen=True, tag="post_moved", kw_only=True):
-    """A post that was moved between two forums. It had `tag_ids` in the first."""
+    """A post that was moved between two forums. It had these tags and messages in the first."""
 
     id: int
     source_id: int
     target_id: int
     tag_ids: tuple[int, ...] = ()
+    message_ids: tuple[int, ...] = ()
 
 
 Effect = (
