@@ -78,7 +78,7 @@ async def delete_message(scope: MessageScope, message_id: int) -> None:
     is_erased = await is_own_work(scope, message)
     scope.runtime.stamps.require_changeable([message_id])
     resolve_action = begin_deletion(scope, AuditAction.MESSAGE_DELETE, message.author_id)
-    if not is_author and scope.snapshot.guild is not None:
+    if not is_erased and scope.snapshot.guild is not None:
         options = {"channel_id": str(scope.channel.id)}
         draft = AuditDraft(AuditAction.MESSAGE_DELETE, message.author_id, options=options)
         async with audit_deletion(scope, scope.channel.id, draft) as audit:

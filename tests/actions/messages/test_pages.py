@@ -12,6 +12,7 @@ from hearth.actions.moderation.undo.expiry import erase_expired
 from hearth.actions.webhooks import crossposts
 from hearth.core import errors
 from hearth.core.errors import ApiError, ErrorSpec
+from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.messages import pages
 from hearth.core.permissions import P
 from hearth.core.serialization import timestamp
@@ -144,6 +145,8 @@ async def test_a_moderator_can_undo_deleting_their_own_page_that_others_wrote_in
         await page.call("delete_message", ANN)
         await alone.call("delete_message", ANN)
     await wait_for_deletions(app)
+    kind = AuditAction.MESSAGE_BULK_DELETE if is_bulk else AuditAction.MESSAGE_DELETE
+    assert len(await app.leader.metadata.audit_entries(GUILD, 9, action_type=kind)) == 1
     await rejects(page, errors.UNKNOWN_MESSAGE, "delete_message", ANN)  # A retry erases nothing.
     await undo(app, action_ids=[each["id"] for each in await list_undoable(app, user_id=ANN)])
     await wait_for_deletions(app)
