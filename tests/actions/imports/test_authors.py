@@ -12,6 +12,7 @@ from hearth.actions.messages.render import decode_messages
 from hearth.core.community.archive.rules import contributor_ids
 from hearth.core.errors import (
     INVALID_RECIPIENTS,
+    MISSING_ACCESS,
     MISSING_PERMISSIONS,
     NOT_THE_AUTHOR,
     UNKNOWN_AUTHOR,
@@ -33,6 +34,7 @@ from hearth.core.imports.foreign import (
 )
 from hearth.core.messages.pages import SharedPage
 from hearth.core.permissions import DEFAULT_PERMISSIONS, P
+from hearth.core.threads.models import ThreadCount
 from hearth.core.users.models import User
 from hearth.store.imports.archive import ImportArchive
 from hearth.store.imports.slack.source import SlackSource
@@ -241,6 +243,46 @@ async def test_old_rights_follow_the_hierarchy(
     assert await old.writers(thread) == ["bob"]
     assert (await old.steer("restore"))["given"] == ["admins"]
     assert (await old.listed(claimed="true"))["authors"][0]["restored"] is True
+
+
+@pytest.mark.parametrize("is_archived", [False, True])
+@pytest.mark.parametrize("is_asker", [False, True])
+async def test_only_its_asker_gets_back_into_a_request_to_the_moderators(
+    app: AppHarness, is_asker: bool, is_archived: bool
+) -> None:
+    old = await ImportedGuild.open(app)
+    request = ForeignChannel(
+        id=await old.write(GUS) + 1,
+        type=12,
+        name="Help",
+        parent_id=TEXT,
+        contact=True,
+        member_ids=[EVE.id, GUS.id],
+    )
+    await old.authors.import_access([request])
+    aggregate = await app.leader.load_aggregate(GUILD)
+    thread = Channel(
+        id=request.id,
+        guild_id=GUILD,
+        type=12,
+        name="Help",
+        parent_id=TEXT,
+        contact=True,
+        owner_id=EVE.id if is_asker else GUS.id,
+        auto_archive_duration=10080,
+        archive_changed_ms=app.leader.wall_ms(),
+    )
+    async with aggregate.call_state.lock:
+        await app.leader.commit(aggregate, save=[thread, ThreadCount(thread_id=thread.id)])
+    await app.call("update_channel", ANN, {"archived": is_archived}, channel_id=thread.id)
+    await old.write(EVE)
+    await old.steer("assign", BOB)
+    app.take_events()
+    app.commits.clear()
+    await app.expect_error(MISSING_ACCESS, "list_messages", BOB, channel_id=thread.id)
+    assert "Help" in (await old.steer("restore"))["given" if is_asker else "skipped"]
+    if is_asker:
+        await app.call("create_message", BOB, {"content": "Any news?"}, channel_id=thread.id)
 
 
 async def test_an_erased_author_stays_out_after_an_undo_of_the_import(app: AppHarness) -> None:

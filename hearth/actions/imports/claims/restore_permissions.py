@@ -11,6 +11,8 @@ from hearth.actions.messages.thread_activity import (
     eligible_thread_members,
     new_thread_members,
 )
+from hearth.core.commits import Entity
+from hearth.core.events.base import Event
 from hearth.core.guilds.channels import MAX_CHANNEL_OVERWRITES, Channel, Overwrite, OverwriteType
 from hearth.core.guilds.events import ChannelUpdate, GuildMemberUpdate
 from hearth.core.guilds.members import Member
@@ -19,7 +21,7 @@ from hearth.core.guilds.roles import Role
 from hearth.core.imports.claims.forms import AuthorActionResult
 from hearth.core.imports.claims.models import AuthorClaim, FormerAccess, ImportedAuthor
 from hearth.core.permissions import ALL_PERMISSIONS, P, outranks
-from hearth.core.threads.events import ThreadMembersUpdate
+from hearth.core.threads.events import ThreadMembersUpdate, ThreadUpdate
 from hearth.runtime.scopes import GuildScope
 
 
@@ -137,7 +139,7 @@ async def restore_permissions(
     await _commit_overwrites(scope, relaxed)
     for entry in access:
         if entry.thread:
-            await _rejoin_thread(scope, claim.user_id, entry.channel_id, result)
+            await _rejoin_thread(scope, claim, entry.channel_id, result)
     await scope.runtime.write([replace(claim, restored=not result.skipped)])
     return result
 
@@ -185,18 +187,26 @@ def _restore_overwrites(
 
 
 async def _rejoin_thread(
-    scope: GuildScope, user_id: int, thread_id: int, result: AuthorActionResult
+    scope: GuildScope, claim: AuthorClaim, thread_id: int, result: AuthorActionResult
 ) -> None:
     await scope.runtime.archived_threads.load(scope.aggregate, thread_id)
     snapshot = scope.aggregate.snapshot or scope.snapshot
-    thread = snapshot.thread(thread_id)
+    thread, user_id = snapshot.thread(thread_id), claim.user_id
     if thread is None or user_id in thread.members:
         return
+    channel = thread.channel
+    if channel.contact and channel.owner_id == claim.author_id:
+        # A request to the moderators admits no member but its owner.
+        channel = replace(channel, owner_id=user_id)
     if len(thread.members) >= MAX_MEMBERS_PER_THREAD or not eligible_thread_members(
-        snapshot, thread.channel, [user_id]
+        snapshot, channel, [user_id]
     ):
         result.skipped.append(thread.channel.name)
         return
-    event = ThreadMembersUpdate(thread_id, added=(user_id,))
-    await scope.commit(save=new_thread_members(scope, thread_id, [user_id]), events=[event])
+    save: list[Entity] = [*new_thread_members(scope, thread_id, [user_id])]
+    events: list[Event] = [ThreadMembersUpdate(thread_id, added=(user_id,))]
+    if channel != thread.channel:
+        save.append(channel)
+        events.append(ThreadUpdate(thread_id))
+    await scope.commit(save=save, events=events)
     result.given.append(thread.channel.name)
