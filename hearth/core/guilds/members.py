@@ -16,7 +16,7 @@ from hearth.core.serialization import (
     timestamp,
     to_raw_json,
 )
-from hearth.core.users.models import User, UserObject, user_json
+from hearth.core.users.models import User, UserObject, user_object
 from hearth.core.validation import FormProblem
 
 MAX_TIMEOUT_MS = 28 * 24 * 3600 * 1000
@@ -122,9 +122,10 @@ def _format_timeout(member: Member) -> str | None:
 
 
 def member_object(member: Member, user: User, *, in_event: bool = False) -> MemberObject:
-    """Serialize a member with the user,."""
+    """Serialize a member with the user."""
     return MemberObject(
-        user=user_json(user),
+        # `user_json` would miss for each member of a long list, and lose the recent authors.
+        user=user_object(user),
         roles=[str(role_id) for role_id in member.roles],
         joined_at=timestamp(member.joined_at_ms),
         nick=member.nick,

@@ -188,7 +188,7 @@ def user_object(user: User) -> UserObject:
 
 @lru_cache(2048)
 def user_json(user: User) -> UserObject:
-    """Return `user_object` as encoded JSON, which is cached for messages and members."""
+    """Return `user_object` as encoded JSON, which is cached for those who are active."""
     return to_raw_json(user_object(user))
 
 

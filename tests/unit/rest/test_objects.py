@@ -118,6 +118,12 @@ def test_a_member_object() -> None:
     assert shown(member_object(ann_member, ann, in_event=True))["guild_id"] == str(GUILD)
 
 
+def test_members_stay_out_of_the_cache_of_encoded_users() -> None:
+    before = user_json.cache_info()
+    member_object(ann_member, ann)
+    assert user_json.cache_info() == before
+
+
 def test_a_role_object() -> None:
     role = Role(
         id=7, guild_id=GUILD, name="x", color=5, secondary_color=6, managed=True, bot_id=BOT
