@@ -34,11 +34,11 @@ from hearth.net.gateway.ready_guild import (
     shared_guild_fields,
     warm_list_ids,
 )
-from hearth.net.gateway.ready_parts import PartLoader, SplicedPayload, join_parts
+from hearth.net.gateway.ready_parts import PartLoader, SplicedPayload, SplitText, join_parts
 from hearth.net.gateway.ready_user import ReadyUserData
 from hearth.net.gateway.session import LazyPayload, Session
 from hearth.net.gateway.threads import initial_threads
-from hearth.net.gateway.websocket.codec import PACKED, Compression, Payload, pack_spliced
+from hearth.net.gateway.websocket.codec import PACKED, Compression, Payload
 from hearth.runtime.aggregate import Aggregate, GuildPart
 from hearth.runtime.runtime import Runtime
 
@@ -166,7 +166,7 @@ def build_ready(
             guilds = [*map(_unavailable_guild, aggregates)]
         return Payload.from_json("READY", _encode(render(guilds)))
 
-    def pack() -> tuple[bytes, bytes]:
+    def build_split() -> SplitText:
         loader = PartLoader(runtime.users, identify.cached_parts or frozenset())
         split = [_split_guild(session, each, rosters.get(each.id), loader) for each in aggregates]
         d = render([guild for guild, _ in split])
@@ -176,10 +176,10 @@ def build_ready(
             segments = [join_parts(parts) for _, parts in split if parts]
             for guild in (guild for guild, parts in split if parts):
                 guild["id"] = Raw(_encode(guild["id"]) + b"," + GAP)  # The parts' fields follow.
-        return pack_spliced("READY", _encode(d), segments)
+        return _encode(d), segments
 
     if application is None and _can_split(identify):
-        return [SplicedPayload(build, pack)]
+        return [SplicedPayload(build, build_split)]
     prioritized = identify.capabilities & ready_user.PRIORITIZED == ready_user.PRIORITIZED
     if application is None and prioritized:
         return [LazyPayload(build), ready_user.supplemental(supplemental)]

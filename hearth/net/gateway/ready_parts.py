@@ -26,41 +26,57 @@ from hearth.net.gateway.ready_guild import (
     guild_sources,
 )
 from hearth.net.gateway.session import LazyPayload
-from hearth.net.gateway.websocket.codec import PACKED, Compression, Payload
+from hearth.net.gateway.websocket.codec import PACKED, Compression, Payload, pack_spliced
 from hearth.runtime.aggregate import Aggregate, GuildPart
 from hearth.runtime.caches.users import UserCache
 
 MAX_CACHED_PARTS = 32
 """Maximum cached parts per guild. Each set of visible channels takes one."""
 
+MAX_SINGLE_STEP_BYTES = 128 * 1024
+"""A READY with more text outside its parts is compressed in an event loop iteration of its own."""
+
 HASH_BYTES = 16
+
+SplitText = tuple[bytes, list[bytes]]
+"""JSON with gaps, and the segment for each gap."""
 
 _COMMA = stored_segment(b",")
 _encode = msgspec.json.Encoder().encode
 
 
 class SplicedPayload(LazyPayload):
-    """An event with a cheaper way to its `deflate-dictionary` frame than compressing its text."""
+    """A READY with a cheaper way to its `deflate-dictionary` frame than compressing its text."""
 
-    __slots__ = ("_pack", "_packed")
+    __slots__ = ("_packed", "_split", "_text")
 
-    def __init__(
-        self, build: Callable[[], Payload], pack: Callable[[], tuple[bytes, bytes]]
-    ) -> None:
+    def __init__(self, build: Callable[[], Payload], split: Callable[[], SplitText]) -> None:
         super().__init__(build)
-        self._pack: Callable[[], tuple[bytes, bytes]] | None = pack
+        self._split: Callable[[], SplitText] | None = split
+        self._text: SplitText | None = None
         self._packed: tuple[bytes, bytes] | None = None
 
     def prepare(self, coding: Compression) -> bool:
         if coding is not PACKED:
-            self._pack = None  # It would keep its rosters alive until the event is acknowledged.
+            self._split = None  # It would keep its rosters alive until the event is acknowledged.
+        elif self._render() > MAX_SINGLE_STEP_BYTES:
+            return False
         return super().prepare(coding)
 
     def pack(self) -> tuple[bytes, bytes]:
         """Return head and tail for `deflate-dictionary`."""
         if self._packed is None:
-            self._packed = super().pack() if self._pack is None else self._pack()
+            self._render()
+            text, self._text = self._text, None
+            self._packed = super().pack() if text is None else pack_spliced("READY", *text)
         return self._packed
+
+    def _render(self) -> int:
+        """Render the text unless that is done, and return how many bytes this call has rendered."""
+        if self._split is None:
+            return 0
+        self._text, self._split = self._split(), None
+        return len(self._text[0])
 
 
 class PartLoader:

@@ -79,6 +79,8 @@ async def load_user_data(
     )
     guild_ids = {aggregate.id for aggregate in aggregates}
     channel_ids = [dm.channel.id for dm in login_data.private]
+    for channel_id in channel_ids:
+        runtime.log.last_pin_ms(channel_id)  # Fill the cache now, because READY can't pause.
     await runtime.read_states.flush_mentions([*guild_ids, *channel_ids])
     await runtime.presence.load(login_data.watchers)
     return ReadyUserData(

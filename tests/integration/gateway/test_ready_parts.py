@@ -141,6 +141,25 @@ async def test_a_part_is_compressed_once_until_the_cache_expires(
     assert len(texts) == 11  # The members stay.
 
 
+async def test_a_large_ready_is_compressed_in_a_step_of_its_own(
+    pages: Pages, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.undo()
+    monkeypatch.setattr(ready_parts, "MAX_SINGLE_STEP_BYTES", 0)
+    prepare, results = ready_parts.SplicedPayload.prepare, list[bool]()
+
+    def record(*args: Any) -> bool:
+        results.append(prepare(*args))
+        return results[-1]
+
+    monkeypatch.setattr(ready_parts.SplicedPayload, "prepare", record)
+    client = MemoryClient(pages.env.gateways[0], {"compress": "deflate-dictionary"})
+    client.say((2, {"token": "token11", "cached_parts": []}))
+    await pages.env.settle()
+    assert len(dict(client.take())["READY"]["guild_parts"]) == len(GUILDS)
+    assert results == [False, True]
+
+
 @pytest.mark.parametrize("fields", [{}, {"properties": {}}])
 async def test_secrets_bypass_the_compressor(pages: Pages, fields: dict[str, Any]) -> None:
     env, guild_id = pages.env, GUILDS[0]
