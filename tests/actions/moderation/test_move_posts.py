@@ -79,7 +79,7 @@ async def test_a_post_gains_no_readers_and_loses_no_authors(
     assert await refuse(app, MESSAGE_NOT_MOVABLE, post, adult) == "synced"
 
 
-@pytest.mark.parametrize("since", ["nothing", "reply", "edit", "move"])
+@pytest.mark.parametrize("since", ["nothing", "reply", "edit", "move", "rename"])
 async def test_an_undo_shows_nobody_what_was_written_since(app: AppHarness, since: str) -> None:
     post = await ask(app, await channel(app, type=15), ANN)
     closed = await channel(app, type=15, permission_overwrites=CLOSED)
@@ -88,6 +88,8 @@ async def test_an_undo_shows_nobody_what_was_written_since(app: AppHarness, sinc
     moved = await move(app, None, closed, post, ANN)
     if since == "move":
         await move(app, [older], post, staff_post, ANN)
+    elif since == "rename":
+        await call(app, "update_channel", ANN, {"name": "secret"}, channel_id=post)
     elif since == "reply":
         await say(app, ANN, "secret", post)
     elif since == "edit":

@@ -52,6 +52,7 @@ async def move_post(
         target_id=forum.id,
         tag_ids=post.applied_tags,
         message_ids=tuple(message.id for message in messages),
+        name=post.name,
     )
     action = new_move_action(scope, effect)
     plan = await plan_post_move(scope, messages, before=post, after=moved, action_id=action.id)

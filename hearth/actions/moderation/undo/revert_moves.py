@@ -49,7 +49,8 @@ async def revert_post_move(step: UndoStep, effect: PostMoved) -> None:
     if not (post and source and _exists(step, post.id) and _exists(step, source.id)):
         status = "gone"
     elif post.parent_id != effect.target_id or (
-        _has_later_text(step, effect, messages) and await _widens(step, source=post, target=source)
+        _has_later_text(step, effect, post, messages)
+        and await _widens(step, source=post, target=source)
     ):
         status = "changed"
     else:
@@ -67,8 +68,12 @@ async def _load_post(step: UndoStep, effect: PostMoved) -> list[Message]:
     return [message for message in page if message.type in USER_MESSAGE_TYPES]
 
 
-def _has_later_text(step: UndoStep, effect: PostMoved, messages: Sequence[Message]) -> bool:
+def _has_later_text(
+    step: UndoStep, effect: PostMoved, post: Channel, messages: Sequence[Message]
+) -> bool:
     """Return whether a post has gained text. A message that was moved into it can have any age."""
+    if post.name != effect.name:
+        return True
     if not {message.id for message in messages} <= {*effect.message_ids}:
         return True
     return any(first_id(message.edited_at_ms or 0) > step.action.id for message in messages)

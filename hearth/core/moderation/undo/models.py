@@ -130,13 +130,14 @@ class MessagesMoved(Struct, frozen=True, tag="messages_moved", kw_only=True):
 
 
 class PostMoved(Struct, frozen=True, tag="post_moved", kw_only=True):
-    """A post that was moved between two forums. It had these tags and messages in the first."""
+    """A post that was moved between two forums. The last fields are from before that."""
 
     id: int
     source_id: int
     target_id: int
     tag_ids: tuple[int, ...] = ()
     message_ids: tuple[int, ...] = ()
+    name: str | None = None
 
 
 Effect = (
