@@ -42,7 +42,7 @@ class Principal(Struct, frozen=True, gc=False, kw_only=True):
     `kind` is user, bot, webhook, operator, system or anonymous. `token` is the token's hash. `mfa`
     is whether the account has two-factor authentication, and `content` whether a bot may read
     message content in guilds. With `bearer`, an application acts on the user's behalf and `token`
-    is empty.
+    is empty. A `guest` is a user who may call only the operations that are declared for guests.
     """
 
     kind: str
@@ -51,6 +51,7 @@ class Principal(Struct, frozen=True, gc=False, kw_only=True):
     mfa: bool = False
     content: bool = False
     bearer: BearerGrant | None = None
+    guest: bool = False
 
 
 OPERATOR = Principal(kind="operator")
@@ -139,6 +140,7 @@ class Operation(Struct, frozen=True, kw_only=True):
     text_type: str = "text/plain"
     extension: bool = False
     retry: Creation | Action | None = None
+    guests: bool = False
 
     @property
     def takes_key(self) -> bool:
@@ -189,6 +191,7 @@ def operation(
     text_type: str = "text/plain",
     extension: bool = False,
     retry: Creation | Action | None = None,
+    guests: bool = False,
 ) -> Callable[[HandlerT], HandlerT]:
     """Declare the function below as an operation.
 
@@ -204,6 +207,9 @@ def operation(
     responses have the headers of the rate limit only once it is reached: libraries expect no limit
     there. `text_type` is the content type of a response that is a str. `retry` says how a POST
     answers a repeated `Idempotency-Key`.
+
+    `guests` opens the operation to guests. Neither its response nor its errors may then reveal
+    anything beyond their channel, the people in its call, and its messages since their arrival.
 
     With `per_session`, each token has its own rate limit and the global one doesn't apply, so that
     an intruder can't use up the owner's.
@@ -264,6 +270,7 @@ def operation(
             text_type=text_type,
             extension=extension,
             retry=retry,
+            guests=guests,
         )
         _BY_HANDLER[handler] = OPERATIONS[operation_id]
         return handler

@@ -27,7 +27,14 @@ from typing import Any, TypeVar, cast
 from msgspec import Raw, Struct
 
 from hearth.core.cluster.partitions import partition_of
-from hearth.core.errors import MISSING_SCOPE, SHUTTING_DOWN, UNAUTHORIZED, ApiError, rate_limited
+from hearth.core.errors import (
+    MISSING_ACCESS,
+    MISSING_SCOPE,
+    SHUTTING_DOWN,
+    UNAUTHORIZED,
+    ApiError,
+    rate_limited,
+)
 from hearth.core.guilds.partial import PARTIAL_READS
 from hearth.core.idempotency import CHANGE_PARAM
 from hearth.core.messages.files.attachments import Upload
@@ -136,6 +143,8 @@ async def dispatch_operation(
     forbid_restart()  # Of a handler that makes this call.
     if caller.bearer is not None:
         _check_oauth_scope(operation, caller.bearer)
+    if caller.guest and not operation.guests:
+        raise ApiError(MISSING_ACCESS, {"reason": "guest"})
     try:
         try:
             aggregate_id = await operation.scope.locate(runtime, caller, params)

@@ -120,6 +120,8 @@ class Event(Struct, gc=False):
     """Whether the user that the event is about needs no intent."""
     content: ClassVar[bool] = False
     """Whether bots without MESSAGE_CONTENT get `redacted_data`. See `concerns` for exceptions."""
+    guests: ClassVar[bool] = False
+    """Whether a guest gets the event, if it is addressed to them or happens in their channel."""
 
     @property
     def channel_id(self) -> int:
@@ -182,6 +184,7 @@ def event(
     to_others: bool = False,
     own: bool = False,
     content: bool = False,
+    guests: bool = False,
 ) -> Callable[[E], E]:
     """Declare a class as the event `name`, with its intent, audience and permission.
 
@@ -196,6 +199,7 @@ def event(
         )
         kind.needs, kind.small, kind.content = needs, small, content
         kind.to_others, kind.own, kind.followed = to_others, own, followed
+        kind.guests = guests
         EVENTS[name] = kind
         return kind
 

@@ -26,6 +26,9 @@ MAX_TIMEOUT_MS = 28 * 24 * 3600 * 1000
 COMPLETED_ONBOARDING, BYPASSES_VERIFICATION, STARTED_ONBOARDING = 1 << 1, 1 << 2, 1 << 3
 """Flags of a member. Clients can set only BYPASSES_VERIFICATION."""
 
+IS_GUEST = 1 << 4
+"""The flag that clients see on a member with a `guest_channel_id`. It isn't stored."""
+
 
 class Hold:
     """The reasons why a member is on hold, as bits of `Member.holds`."""
@@ -44,7 +47,8 @@ class Member(Struct, frozen=True, gc=False, kw_only=True):
     """A user's membership in a guild. `roles` are ascending IDs without @everyone.
 
     A `temporary` member without roles leaves with the end of their last session. A member with
-    `holds` can only read, as during a timeout.
+    `holds` can only read, as during a timeout. A guest is confined to the voice channel
+    `guest_channel_id`, into which the member `guest_host_id` has let them.
     """
 
     guild_id: int
@@ -61,6 +65,18 @@ class Member(Struct, frozen=True, gc=False, kw_only=True):
     bio: str | None = None
     banner: str | None = None
     holds: int = 0
+    guest_channel_id: int | None = None
+    guest_host_id: int | None = None
+
+    @property
+    def is_guest(self) -> bool:
+        """Whether the member is confined to one voice channel."""
+        return self.guest_channel_id is not None
+
+    @property
+    def public_flags(self) -> int:
+        """The flags that clients see."""
+        return self.flags | IS_GUEST if self.is_guest else self.flags
 
     @property
     def pending(self) -> bool:
@@ -132,7 +148,7 @@ def member_object(member: Member, user: User, *, in_event: bool = False) -> Memb
         avatar=member.avatar,
         banner=member.banner,
         communication_disabled_until=_format_timeout(member),
-        flags=member.flags,
+        flags=member.public_flags,
         deaf=member.deaf,
         mute=member.mute,
         pending=member.pending,
@@ -152,7 +168,7 @@ def partial_member_json(member: Member) -> PartialMemberObject:
             avatar=member.avatar,
             banner=member.banner,
             communication_disabled_until=_format_timeout(member),
-            flags=member.flags,
+            flags=member.public_flags,
             deaf=member.deaf,
             mute=member.mute,
             pending=member.pending,

@@ -18,6 +18,8 @@ class User(Struct, frozen=True, gc=False, cache_hash=True, kw_only=True):
 
     An imported author belongs to the guild `imported_in` and cannot log in. Others see
     `imported_name`, which does not have to be unique.
+
+    A `guest` has no way to log in, and exists only for one call.
     """
 
     id: int
@@ -29,6 +31,7 @@ class User(Struct, frozen=True, gc=False, cache_hash=True, kw_only=True):
     skeleton: str | None = None
     imported_in: int | None = None
     imported_name: str | None = None
+    guest: bool = False
 
     @property
     def is_deleted(self) -> bool:
@@ -149,6 +152,7 @@ class UserObject(Struct, gc=False, kw_only=True):
     avatar_decoration_data: None = None
     bot: bool | UnsetType = UNSET
     imported: bool | UnsetType = UNSET
+    guest: bool | UnsetType = UNSET
 
 
 class PrivateUserObject(UserObject, gc=False, kw_only=True):
@@ -183,6 +187,7 @@ def user_object(user: User) -> UserObject:
         flags=user.flags,
         bot=user.bot or UNSET,
         imported=user.imported_in is not None or UNSET,
+        guest=user.guest or UNSET,
     )
 
 
@@ -223,6 +228,7 @@ def private_user_object(
         public_flags=user.flags,
         flags=user.flags,
         bot=user.bot or UNSET,
+        guest=user.guest or UNSET,
     )
 
 

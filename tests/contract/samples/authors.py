@@ -19,7 +19,7 @@ from hearth.store.metadata import SqlMetadataStore
 
 GUILD, ANN, CY = 1000, 100, 90
 
-user = User(id=CY, username="Imported-5a", imported_in=GUILD, imported_name="cy")
+user = User(id=CY, username="Imported-5a", imported_in=GUILD, imported_name="cy", guest=True)
 origin = ImportOrigin(
     guild_id=GUILD,
     service="discord",

@@ -274,6 +274,8 @@ ann_member = Member(
     bio="hi",
     holds=5,
     banner="b2",
+    guest_channel_id=77,
+    guest_host_id=BOB,
 )
 bob_member = Member(guild_id=GUILD, user_id=BOB, joined_at_ms=EPOCH_MS, roles=(ROLE,))
 entry = AuditEntry(

@@ -351,6 +351,25 @@ class AppHarness:
             member = Member(guild_id=GUILD, user_id=user_id, joined_at_ms=1)
             await self.leader.commit(aggregate, save=[member])
 
+    async def add_guest(self, channel_id: int, *, host_id: int = ANN, name: str = "Gus") -> int:
+        """Let a new guest into a voice channel, without events, and return their user ID."""
+        user_id = self.leader.make_id()
+        user = User(id=user_id, username=f"guest_{user_id:x}", global_name=name, guest=True)
+        member = Member(
+            guild_id=GUILD,
+            user_id=user_id,
+            joined_at_ms=self.leader.wall_ms(),
+            guest_channel_id=channel_id,
+            guest_host_id=host_id,
+        )
+        await self.leader_of(user_id).save([user])
+        aggregate = await self.leader.load_aggregate(GUILD)
+        async with aggregate.call_state.lock:
+            await self.leader.commit(aggregate, save=[user, member])
+        await asyncio.sleep(0)
+        self.principals[user_id] = Principal(kind="user", user_id=user_id, guest=True)
+        return user_id
+
     async def snapshot(self) -> Snapshot:
         """Return the guild as the entry process sees it, after comparing it with the leader's."""
         own, replica = (

@@ -96,7 +96,8 @@ class CallerLookup:
         aggregate_ids = {*hub.dms.of_user(user_id)}.union(*(each.guilds for each in sessions))
         replicas = filter(None, map(runtime.aggregates.get, aggregate_ids))
         return KnownCaller(
-            principal or Principal(kind="user", user_id=user_id, token=request.token),
+            principal
+            or Principal(kind="user", user_id=user_id, token=request.token, guest=user.guest),
             user,
             {each.id: [*channel_ids_of(each.snapshot)] for each in replicas if each.snapshot},
         )

@@ -824,13 +824,13 @@ export type PreviewRequest = { channel_id: string | number; after?: string | num
 
 export type PreviewsForm = { channels: Array<PreviewRequest> };
 
-export type PrivateUserObject = { id: string; username: string; global_name: string | null; avatar: string | null; discriminator: string; public_flags: number; flags: number; primary_guild: null; avatar_decoration_data: null; bot?: boolean; imported?: boolean; mfa_enabled: boolean; locale: string; verified?: boolean; email?: string | null; premium_type: number; banner: string | null; accent_color: number | null; bio?: string; pronouns?: string; token?: string; operator?: boolean };
+export type PrivateUserObject = { id: string; username: string; global_name: string | null; avatar: string | null; discriminator: string; public_flags: number; flags: number; primary_guild: null; avatar_decoration_data: null; bot?: boolean; imported?: boolean; guest?: boolean; mfa_enabled: boolean; locale: string; verified?: boolean; email?: string | null; premium_type: number; banner: string | null; accent_color: number | null; bio?: string; pronouns?: string; token?: string; operator?: boolean };
 
 export type ProfileMetadata = { bio: string; pronouns: string; accent_color: number | null; banner: string | null; theme_colors: null; emoji: null; popout_animation_particle_type: null; profile_effect: null; guild_id?: string };
 
 export type ProfileObject = { user: ProfileUserObject; user_profile: ProfileMetadata; badges: Array<unknown>; guild_badges: Array<unknown>; connected_accounts: Array<unknown>; premium_type: null; premium_since: null; premium_guild_since: null; legacy_username: null; mutual_guilds?: Array<MutualGuild>; mutual_friends?: Array<UserObject>; mutual_friends_count?: number; guild_member?: MemberObject; guild_member_profile?: ProfileMetadata };
 
-export type ProfileUserObject = { id: string; username: string; global_name: string | null; avatar: string | null; discriminator: string; public_flags: number; flags: number; primary_guild: null; avatar_decoration_data: null; bot?: boolean; imported?: boolean; bio: string; banner: string | null; accent_color: number | null };
+export type ProfileUserObject = { id: string; username: string; global_name: string | null; avatar: string | null; discriminator: string; public_flags: number; flags: number; primary_guild: null; avatar_decoration_data: null; bot?: boolean; imported?: boolean; guest?: boolean; bio: string; banner: string | null; accent_color: number | null };
 
 export type PromptForm = { title: string; options: Array<OptionForm>; id?: string | number | null; single_select?: boolean | null; required?: boolean | null; in_onboarding?: boolean | null; type?: 0 | 1 | null };
 
@@ -1208,7 +1208,7 @@ export type UserInfoObject = { sub: string; preferred_username?: string; nicknam
 
 export type UserLookupObject = { users: Array<FoundUserObject>; is_complete: boolean };
 
-export type UserObject = { id: string; username: string; global_name: string | null; avatar: string | null; discriminator: string; public_flags: number; flags: number; primary_guild: null; avatar_decoration_data: null; bot?: boolean; imported?: boolean };
+export type UserObject = { id: string; username: string; global_name: string | null; avatar: string | null; discriminator: string; public_flags: number; flags: number; primary_guild: null; avatar_decoration_data: null; bot?: boolean; imported?: boolean; guest?: boolean };
 
 export type UserSelect = { id?: number | null; custom_id: string; placeholder?: string | null; min_values?: number | null; max_values?: number | null; disabled?: boolean | null; required?: boolean | null; default_values?: Array<DefaultValue> | null; type: 5 };
 
