@@ -19,7 +19,7 @@ from hearth.core.guilds.roles import Role
 
 
 class P:
-    """Every permission that Discord documents, as a bit. Bit 47 has no name."""
+    """Every permission, as a bit. Bit 47 has no name."""
 
     CREATE_INSTANT_INVITE: Final = 1 << 0
     KICK_MEMBERS: Final = 1 << 1
@@ -73,6 +73,9 @@ class P:
     USE_EXTERNAL_APPS: Final = 1 << 50
     PIN_MESSAGES: Final = 1 << 51
     BYPASS_SLOWMODE: Final = 1 << 52
+    # Hearth's own count down from the highest bit that SQL can store, away from Discord's.
+    USE_CHARACTERS: Final = 1 << 61
+    INVITE_GUESTS: Final = 1 << 62
 
 
 PERMISSION_BITS: Final[Mapping[str, int]] = {
@@ -81,7 +84,12 @@ PERMISSION_BITS: Final[Mapping[str, int]] = {
 """Every permission by name, from the lowest bit."""
 
 ALL_PERMISSIONS: Final = sum(PERMISSION_BITS.values())
-"""All documented permissions. Owners and administrators have them."""
+"""Owners and administrators have all permissions."""
+
+HEARTH_PERMISSIONS: Final = P.USE_CHARACTERS | P.INVITE_GUESTS
+"""Permissions that Discord lacks. Only people grant them: no bot, install or Discord import."""
+
+DISCORD_PERMISSIONS: Final = ALL_PERMISSIONS & ~HEARTH_PERMISSIONS
 
 MFA_PERMISSIONS: Final = (
     P.KICK_MEMBERS
@@ -130,6 +138,7 @@ VOICE_PERMISSIONS: Final = (
     | P.USE_SOUNDBOARD
     | P.USE_EXTERNAL_SOUNDS
     | P.SET_VOICE_CHANNEL_STATUS
+    | P.INVITE_GUESTS
 )
 """Permissions for actions in voice and stage channels."""
 
@@ -148,6 +157,7 @@ MESSAGE_PERMISSIONS: Final = (
     | P.SEND_POLLS
     | P.PIN_MESSAGES
     | P.BYPASS_SLOWMODE
+    | P.USE_CHARACTERS
 )
 """Permissions that have no effect without access to a channel's messages."""
 
@@ -225,6 +235,7 @@ DM_PERMISSIONS: Final = (
     | P.SEND_POLLS
     | P.USE_EXTERNAL_APPS
     | P.PIN_MESSAGES
+    | P.USE_CHARACTERS
 )
 """Permissions of both users in a DM."""
 
@@ -238,6 +249,16 @@ GROUP_DM_OWNER_PERMISSIONS: Final = GROUP_DM_PERMISSIONS | P.KICK_MEMBERS
 def permission_names(bits: int) -> list[str]:
     """Return the names of the permissions in `bits`, lowest bit first. Skip unnamed bits."""
     return [name for name, bit in PERMISSION_BITS.items() if bits & bit]
+
+
+def requested_permissions(bits: int, *, before: int, by_bot: bool) -> int:
+    """Return what a request to replace the permissions `before` with `bits` stores.
+
+    Bot libraries drop or set the bits that they don't know, so a bot leaves Hearth's own unchanged.
+    """
+    if by_bot:
+        return bits & DISCORD_PERMISSIONS | before & HEARTH_PERMISSIONS
+    return bits & ALL_PERMISSIONS
 
 
 def parse_permission(name: str) -> int:

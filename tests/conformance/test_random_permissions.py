@@ -19,6 +19,8 @@ from msgspec.structs import replace
 from hearth.core.community.archive.rules import public_channel
 from hearth.core.permissions import (
     ALL_PERMISSIONS,
+    DISCORD_PERMISSIONS,
+    HEARTH_PERMISSIONS,
     P,
     outranks,
     resolve_permissions,
@@ -34,6 +36,7 @@ from tests.support.conformance.random_guilds import (
     NEWS,
     NOW,
     NOW_MS,
+    OWN_BITS,
     PRIVATE_THREAD,
     STAGE,
     TEXT,
@@ -53,7 +56,9 @@ EVERY = frozenset(BIT)
 
 def test_every_documented_permission_has_its_bit():
     assert {name: bit for name, bit in vars(P).items() if name.isupper()} == BIT
-    assert sum(BIT.values()) == ALL_PERMISSIONS == discord.Permissions.all().value
+    assert sum(BIT.values()) == ALL_PERMISSIONS
+    assert sum(OWN_BITS.values()) == HEARTH_PERMISSIONS
+    assert discord.Permissions.all().value == DISCORD_PERMISSIONS
 
 
 # Guilds, as payloads of the API
@@ -161,7 +166,7 @@ NOT_IN_CHANNELS = """
 ONLY_IF_CONNECTED = """
     PRIORITY_SPEAKER STREAM CONNECT SPEAK MUTE_MEMBERS DEAFEN_MEMBERS MOVE_MEMBERS USE_VAD
     REQUEST_TO_SPEAK USE_EMBEDDED_ACTIVITIES USE_SOUNDBOARD USE_EXTERNAL_SOUNDS
-    MANAGE_CHANNELS MANAGE_ROLES
+    MANAGE_CHANNELS MANAGE_ROLES INVITE_GUESTS
 """
 
 
@@ -368,8 +373,9 @@ def compare(spec: GuildSpec, seen: Counter[str]) -> None:
             privileged = bool(resolve_permissions(ours, member, None, 0) & P.ADMINISTRATOR)
             case = Case(
                 kind=None if channel is None else channel.type,
-                ours=got,
-                theirs=other().value,
+                # discord.py has no rules for Hearth's own permissions.
+                ours=got & DISCORD_PERMISSIONS,
+                theirs=other().value & DISCORD_PERMISSIONS,
                 privileged=privileged,
                 private=(
                     channel is not None

@@ -51,7 +51,7 @@ from hearth.core.messages.dms.models import DmChannelObject
 from hearth.core.moderation.undo.effects import GUILD_CHANNEL_FIELDS
 from hearth.core.operations import operation
 from hearth.core.patch import FieldChange, diff_fields
-from hearth.core.permissions import ALL_PERMISSIONS, P
+from hearth.core.permissions import ALL_PERMISSIONS, P, requested_permissions
 from hearth.core.rate_limits import Rate
 from hearth.core.threads.models import ThreadObject
 from hearth.core.users.events import TypingStart
@@ -106,7 +106,7 @@ async def create_guild_channel(scope: GuildScope, body: ChannelCreateForm) -> Ch
     overwrites = values.pop("overwrites", None)
     # discord.py sends an empty list if a bot gives no overwrites.
     if overwrites:
-        values["overwrites"] = overwrites = _mask_unknown_bits(overwrites)
+        values["overwrites"] = overwrites = _requested_overwrites(scope, (), overwrites)
         _validate_overwrites(scope, _grantable_permissions(scope, None, parent), (), overwrites)
     elif parent is not None:
         values["overwrites"] = inherited_overwrites(scope, parent)
@@ -161,7 +161,8 @@ async def update_channel(scope: ChannelScope, body: ChannelPatch) -> AnyChannel:
     overwrites = values.pop("overwrites", None)
     if overwrites is not None:
         scope.require(P.MANAGE_ROLES)
-        values["overwrites"] = overwrites = _mask_unknown_bits(overwrites)
+        overwrites = _requested_overwrites(scope, before.overwrites, overwrites)
+        values["overwrites"] = overwrites
         _validate_overwrites(
             scope, _grantable_permissions(scope, before), before.overwrites, overwrites
         )
@@ -248,7 +249,8 @@ async def set_channel_permission_overwrite(
     kind = body.type if body.type is not UNSET and body.type is not None else None
     if kind is None:
         kind = old.type if old is not None else OverwriteType.ROLE
-    (new,) = _mask_unknown_bits([Overwrite(overwrite_id, kind, body.allow or 0, body.deny or 0)])
+    requested = Overwrite(overwrite_id, kind, body.allow or 0, body.deny or 0)
+    (new,) = _requested_overwrites(scope, before.overwrites, [requested])
     remaining = [overwrite for overwrite in before.overwrites if overwrite.id != overwrite_id]
     if old is None and len(remaining) >= MAX_CHANNEL_OVERWRITES:
         raise ApiError(MAX_OVERWRITES)
@@ -354,15 +356,19 @@ def can_grant(scope: GuildScope, channel: Channel, permissions: int) -> bool:
     return not permissions & ~_grantable_permissions(scope, channel)
 
 
-def _mask_unknown_bits(overwrites: Sequence[Overwrite]) -> tuple[Overwrite, ...]:
-    return tuple(
-        replace(
-            overwrite,
-            allow=overwrite.allow & ALL_PERMISSIONS,
-            deny=overwrite.deny & ALL_PERMISSIONS,
-        )
-        for overwrite in overwrites
-    )
+def _requested_overwrites(
+    scope: GuildScope, before: Sequence[Overwrite], requested: Sequence[Overwrite]
+) -> tuple[Overwrite, ...]:
+    """Return the requested overwrites as they are stored. See `requested_permissions`."""
+    existing, by_bot = {overwrite.id: overwrite for overwrite in before}, scope.caller.kind == "bot"
+    result: list[Overwrite] = []
+    for new in requested:
+        # A new overwrite keeps its denials, so that a bot's copy of a channel allows no more.
+        old = existing.get(new.id) or replace(new, allow=0)
+        allow = requested_permissions(new.allow, before=old.allow, by_bot=by_bot)
+        deny = requested_permissions(new.deny, before=old.deny, by_bot=by_bot)
+        result.append(replace(new, allow=allow, deny=deny))
+    return tuple(result)
 
 
 def _grantable_permissions(

@@ -38,7 +38,7 @@ from hearth.core.guilds.roles import Role
 from hearth.core.moderation.undo.models import RetainedMember
 from hearth.core.operations import operation
 from hearth.core.patch import FieldChange, diff_fields
-from hearth.core.permissions import ALL_PERMISSIONS, DEFAULT_PERMISSIONS, P
+from hearth.core.permissions import ALL_PERMISSIONS, DEFAULT_PERMISSIONS, P, requested_permissions
 from hearth.core.rate_limits import Rate
 from hearth.core.validation import FormProblem
 from hearth.core.voice.voice_rooms import is_lobby
@@ -288,6 +288,10 @@ def _community_problems(guild: Guild) -> list[FormProblem]:
     ]
 
 
+def _grant(scope: UserScope, bits: int) -> int:
+    return requested_permissions(bits, before=0, by_bot=scope.caller.kind == "bot")
+
+
 def _new_roles(
     scope: UserScope, guild_id: int, body: GuildCreate
 ) -> tuple[list[Role], dict[int, int]]:
@@ -299,7 +303,7 @@ def _new_roles(
         role_id = scope.runtime.make_id() if position else guild_id
         ids[form.id or 0] = role_id
         values: dict[str, Any] = form.values()
-        values["permissions"] = values.get("permissions", DEFAULT_PERMISSIONS) & ALL_PERMISSIONS
+        values["permissions"] = _grant(scope, values.get("permissions", DEFAULT_PERMISSIONS))
         if position == 0:
             everyone_values: dict[str, Any] = {
                 "name": "@everyone",
@@ -347,7 +351,7 @@ def _new_channels(
             replace(
                 overwrite,
                 id=role_ids.get(overwrite.id, overwrite.id),
-                allow=overwrite.allow & ALL_PERMISSIONS,
+                allow=_grant(scope, overwrite.allow),
                 deny=overwrite.deny & ALL_PERMISSIONS,
             )
             for overwrite in overwrites

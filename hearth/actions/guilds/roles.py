@@ -46,7 +46,7 @@ from hearth.core.guilds.roles import (
 )
 from hearth.core.operations import operation
 from hearth.core.patch import FieldChange, diff_fields
-from hearth.core.permissions import ALL_PERMISSIONS, P, outranks
+from hearth.core.permissions import P, outranks, requested_permissions
 from hearth.runtime.member_scans import find_role_holders
 from hearth.runtime.refetch import refetch
 from hearth.runtime.scopes import AuditDraft, GuildScope
@@ -91,7 +91,9 @@ async def create_guild_role(scope: GuildScope, body: RoleCreate) -> RoleObject:
     values = body.values()
     values.setdefault("name", "new role")
     values.setdefault("permissions", scope.snapshot.roles[guild.id].permissions)
-    values["permissions"] &= ALL_PERMISSIONS
+    values["permissions"] = requested_permissions(
+        values["permissions"], before=0, by_bot=scope.caller.kind == "bot"
+    )
     _require_grantable(scope, values["permissions"])
     role = Role(id=scope.runtime.make_id(), guild_id=guild.id, position=1, **values)
     icon = await _prepare_icon(scope, role, body)
@@ -121,7 +123,9 @@ async def update_guild_role(scope: GuildScope, role_id: int, body: RolePatch) ->
         # Only the permissions of @everyone can change.
         values = {name: value for name, value in values.items() if name == "permissions"}
     if "permissions" in values:
-        values["permissions"] &= ALL_PERMISSIONS
+        values["permissions"] = requested_permissions(
+            values["permissions"], before=before.permissions, by_bot=scope.caller.kind == "bot"
+        )
         _require_grantable(scope, values["permissions"] & ~before.permissions)
     after = replace(before, **values)
     icon = ImageChange(before.icon, [], [])

@@ -35,7 +35,7 @@ from hearth.core.oauth.events import GuildIntegrationsUpdate, IntegrationCreate,
 from hearth.core.oauth.integrations import BOT_SCOPE, COMMANDS_SCOPE, InstallRequest, Integration
 from hearth.core.operations import Principal, operation
 from hearth.core.outbox import OutboxEntry
-from hearth.core.permissions import ALL_PERMISSIONS, P
+from hearth.core.permissions import DISCORD_PERMISSIONS, P
 from hearth.core.users.models import Application
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.follow_ups import unfinished_entries
@@ -185,11 +185,12 @@ def _build_managed_role(
         # Older versions kept a departed bot's role. No one has consented to it this time.
         retained, permissions = 0, permissions or 0
     else:
-        retained = 0 if before is None else before.permissions & ~scope.permissions
+        revocable = scope.permissions & DISCORD_PERMISSIONS
+        retained = 0 if before is None else before.permissions & ~revocable
     if permissions is None:
         return before
-    scope.require(permissions & ALL_PERMISSIONS)
-    permissions = permissions & ALL_PERMISSIONS | retained
+    scope.require(permissions & DISCORD_PERMISSIONS)
+    permissions = permissions & DISCORD_PERMISSIONS | retained
     if before is not None:
         if permissions != before.permissions:
             require_role_below_caller(scope, before)

@@ -13,7 +13,7 @@ from hearth.core.oauth.models import (
     AuthorizeQuery,
     parse_scopes,
 )
-from hearth.core.permissions import ALL_PERMISSIONS
+from hearth.core.permissions import DISCORD_PERMISSIONS
 from hearth.core.users.models import Application
 from hearth.core.validation import MAX_EXCERPT_LENGTH, FormProblem
 from hearth.runtime.oauth import is_active
@@ -51,11 +51,11 @@ async def validate_authorization_request(
     if application is None or not await is_active(runtime, application.bot_id):
         raise ApiError(UNKNOWN_APPLICATION)
     scopes = parse_scopes(query.scope)
-    permissions = None if query.permissions == "" else query.permissions & ALL_PERMISSIONS
+    permissions = None if query.permissions == "" else query.permissions & DISCORD_PERMISSIONS
     if not scopes and not query.response_type:
         scopes = application.install_scopes or (BOT_SCOPE, COMMANDS_SCOPE)
         if permissions is None:
-            permissions = application.install_permissions & ALL_PERMISSIONS
+            permissions = application.install_permissions & DISCORD_PERMISSIONS
     wants_code = query.response_type == "code"
     default = application.redirect_uris[0] if wants_code and application.redirect_uris else None
     request = AuthorizationRequest(

@@ -39,8 +39,8 @@ from hearth.core.guilds.roles import Role
 from hearth.core.ids import MAX_ID
 from hearth.core.operations import operation
 from hearth.core.permissions import (
-    ALL_PERMISSIONS,
     DEFAULT_PERMISSIONS,
+    DISCORD_PERMISSIONS,
     explain_access,
     has_permission,
     parse_permission,
@@ -357,7 +357,7 @@ async def join_bot(scope: OperatorGuildScope, body: BotJoinForm) -> None:
             id=runtime.make_id(),
             guild_id=scope.guild.id,
             name=bot.username,
-            permissions=body.permissions & ALL_PERMISSIONS,
+            permissions=body.permissions & DISCORD_PERMISSIONS,
             position=1,
             managed=True,
             bot_id=bot.id,

@@ -8,7 +8,7 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 
 from hearth.core.guilds.display_names import name_limits
 from hearth.core.oauth.models import OAUTH_SCOPES
-from hearth.core.permissions import ALL_PERMISSIONS
+from hearth.core.permissions import DISCORD_PERMISSIONS
 from hearth.core.serialization import Bits, Form, Snowflake
 from hearth.core.users.models import (
     CONTENT_INTENT_FLAGS,
@@ -254,7 +254,7 @@ class ApplicationPatch(Form, kw_only=True):
         if (install := self._guild_install_params()) is not UNSET:
             install = install or InstallParams()
             values["install_scopes"] = tuple(dict.fromkeys(install.scopes or ()))
-            values["install_permissions"] = (install.permissions or 0) & ALL_PERMISSIONS
+            values["install_permissions"] = (install.permissions or 0) & DISCORD_PERMISSIONS
         return values
 
     def _guild_install_params(self) -> InstallParams | UnsetType | None:

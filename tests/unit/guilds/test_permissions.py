@@ -102,7 +102,7 @@ def user_says(id: int, allow: int = 0, deny: int = 0) -> Overwrite:
 
 def test_permission_names_round_trip():
     every = permission_names(ALL_PERMISSIONS)
-    assert len(every) == 52
+    assert len(every) == 54
     assert sum(parse_permission(name) for name in every) == ALL_PERMISSIONS
     assert permission_names(1 << 47) == permission_names(0) == []
     assert permission_names(SEND | VIEW) == ["VIEW_CHANNEL", "SEND_MESSAGES"]

@@ -6,7 +6,7 @@ from hearth.core.bots.models import PRIVILEGED_INTENT_FLAGS
 from hearth.core.guilds.channels import ChannelType
 from hearth.core.imports.foreign import ForeignChannel, ForeignGuild
 from hearth.core.imports.ports import ImportSourceError
-from hearth.core.permissions import ALL_PERMISSIONS, P
+from hearth.core.permissions import DISCORD_PERMISSIONS, P
 from hearth.net.outbound.discord.api import DiscordApi, DiscordRejectedError
 from hearth.net.outbound.discord.parsing import get_id, get_int
 
@@ -65,7 +65,7 @@ def compute_source_permissions(
         if role.id == guild.id or role.id in roles:
             bits |= role.permissions
     if bits & P.ADMINISTRATOR or user_id == guild.owner_id:
-        return ALL_PERMISSIONS
+        return DISCORD_PERMISSIONS
     overwrites = (channel and channel.permission_overwrites) or []
     for target_ids in ([guild.id], roles, [user_id]):
         allow = deny = 0

@@ -22,6 +22,7 @@ from hearth.core.imports.foreign import (
 )
 from hearth.core.imports.messages import find_custom_emojis
 from hearth.core.imports.ports import ImportSourceError
+from hearth.core.permissions import HEARTH_PERMISSIONS
 from hearth.core.text.markdown_writer import escape
 from hearth.net.outbound.discord.api import JsonObject, T, as_object, as_objects
 
@@ -89,7 +90,7 @@ class DiscordParser:
             _merge_fields(item, icon_url=self._image_url("role-icons", item, "icon", 128))
             for item in as_objects(raw.get("roles"))
         ]
-        return parse_as(
+        guild = parse_as(
             ForeignGuild,
             _merge_fields(
                 raw,
@@ -101,6 +102,13 @@ class DiscordParser:
                 stickers=[self._sticker_fields(item) for item in as_objects(raw.get("stickers"))],
             ),
         )
+        # If Discord ever uses the bits of Hearth's own permissions, they mean something else.
+        for role in guild.roles:
+            role.permissions &= ~HEARTH_PERMISSIONS
+        for channel in guild.channels:
+            for overwrite in channel.permission_overwrites or ():
+                overwrite.allow &= ~HEARTH_PERMISSIONS
+        return guild
 
     def parse_channel(self, raw: JsonObject) -> ForeignChannel:
         """Return a channel."""

@@ -2,7 +2,14 @@
 import { texts } from "./index.ts";
 
 export const permissions = texts("permissions", {
-  groups: { community: "Community", members: "Members", text: "Text channels", threads: "Threads and posts", voice: "Voice channels", advanced: "Advanced" },
+  groups: {
+    community: "Community",
+    members: "Members",
+    text: "Text channels",
+    threads: "Threads and posts",
+    voice: "Voice channels",
+    advanced: "Advanced",
+  },
   names: {
     ADMINISTRATOR: "Administrator",
     VIEW_CHANNEL: "View channels",
@@ -36,6 +43,8 @@ export const permissions = texts("permissions", {
     CREATE_PRIVATE_THREADS: "Create private threads",
     MANAGE_THREADS: "Manage threads",
     SEND_POLLS: "Create polls",
+    USE_CHARACTERS: "Use characters",
+    INVITE_GUESTS: "Invite guests",
     USE_SOUNDBOARD: "Use soundboard",
     USE_EXTERNAL_SOUNDS: "Use external sounds",
     USE_APPLICATION_COMMANDS: "Use application commands",
@@ -93,6 +102,8 @@ export const permissions = texts("permissions", {
     CREATE_PRIVATE_THREADS: "Start threads for invited members only.",
     MANAGE_THREADS: "Rename, archive, lock and delete threads and posts, see private threads, and set moderated tags.",
     SEND_POLLS: "Create polls.",
+    USE_CHARACTERS: "Post under a character's name and avatar. Their own name stays visible.",
+    INVITE_GUESTS: "Share links that let people without an account ask to join a call.",
     USE_SOUNDBOARD: "Play sounds for everyone in a voice channel.",
     USE_EXTERNAL_SOUNDS: "Play sounds from other communities.",
     USE_APPLICATION_COMMANDS: "Use slash commands and other app commands.",

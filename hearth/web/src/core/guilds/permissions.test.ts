@@ -37,6 +37,7 @@ for (const [index, vector] of vectors.entries()) {
 test("bits have the names that Discord gives them", () => {
   expect(P.ADMINISTRATOR).toBe(8n);
   expect(P.BYPASS_SLOWMODE).toBe(1n << 52n);
+  expect([P.USE_CHARACTERS, P.INVITE_GUESTS]).toEqual([1n << 61n, 1n << 62n]);
   expect(ALL & (1n << 47n)).toBe(0n);
   expect(names(P.VIEW_CHANNEL | P.SEND_MESSAGES)).toEqual(["VIEW_CHANNEL", "SEND_MESSAGES"]);
 });

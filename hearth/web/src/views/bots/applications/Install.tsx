@@ -2,7 +2,7 @@
 import { For, type JSX, Show } from "solid-js";
 import { changeApplication } from "../../../actions/bots/applications.ts";
 import { INSTALL_SCOPES, installLink, installPermissions } from "../../../core/bots/applications.ts";
-import { P } from "../../../core/guilds/permissions.ts";
+import { HEARTH_ONLY, P } from "../../../core/guilds/permissions.ts";
 import { applications } from "../../../i18n/applications.ts";
 import { settings } from "../../../i18n/settings.ts";
 import { draftOf } from "../../../parts/shell/drafts.ts";
@@ -48,10 +48,14 @@ export function Install({ application }: Page): JSX.Element {
         {([group, list]) => (
           <fieldset class={own.permissions}>
             <legend>{group}</legend>
-            <For each={list}>
+            <For each={list.filter((one) => !(P[one] & HEARTH_ONLY))}>
               {(permission) => (
                 <label title={hintOf(permission)}>
-                  <input type="checkbox" checked={(bits() & P[permission]) !== 0n} onChange={() => chosen.set(String(bits() ^ P[permission]))} />
+                  <input
+                    type="checkbox"
+                    checked={(bits() & P[permission]) !== 0n}
+                    onChange={() => chosen.set(String(bits() ^ P[permission]))}
+                  />
                   {wordsOf(permission)}
                 </label>
               )}
