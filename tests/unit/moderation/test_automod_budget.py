@@ -12,7 +12,7 @@ from hearth.core.moderation.automod.budget import (
     Budget,
     BudgetExceededError,
 )
-from hearth.core.moderation.automod.keywords import KeywordMatcher
+from hearth.core.moderation.automod.keywords import KEYWORD_BYTES_PER_SET, KeywordMatcher
 from hearth.core.moderation.automod.models import AutomodRule
 from hearth.core.moderation.automod.patterns import count_positions
 from hearth.core.moderation.automod.submission import Submission
@@ -98,3 +98,14 @@ def test_the_largest_rule_finishes_a_long_message_with_markup():
     text = (sentence * MAX_MESSAGE_LENGTH)[:MAX_MESSAGE_LENGTH]
     assert not matcher.has_costly_patterns
     assert matcher.find(Submission.from_texts(text)) is None
+
+
+def test_long_keywords_are_compiled_in_several_sets_and_all_match():
+    rng = random.Random(1)
+    keywords = tuple("".join(rng.choices("abcdef", k=60)) for _ in range(1000))
+    matcher = matcher_of(keywords=keywords)
+    for keyword in keywords[::37]:
+        assert matcher.find(Submission.from_texts(f"say {keyword}")).keyword == keyword
+    budget = Budget(1000)
+    assert matcher.find(Submission.from_texts("x" * 100), budget) is None
+    assert 1000 - budget.steps == 100 * (60_000 // KEYWORD_BYTES_PER_SET + 1)  # A pass for each.

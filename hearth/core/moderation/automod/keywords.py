@@ -40,6 +40,9 @@ from hearth.core.moderation.automod.word_boundaries import is_word_boundary, is_
 MAX_ALLOWED_MATCHES = 50
 """How many matches per pattern and text the allow list can excuse. Each costs a search."""
 
+KEYWORD_BYTES_PER_SET = 20_000
+"""RE2 holds the GIL while it compiles a set, so a rule with long keywords gets several."""
+
 _MARKUP = re.compile(r"[*_~|`<>\[\]\\#@]")
 _ID = re.compile(r"[0-9]{15,}")
 
@@ -120,6 +123,22 @@ def _compile_set(texts: Sequence[str], options: Any) -> Any:
     return pattern_set
 
 
+def _compile_keywords(keywords: Iterable[_Keyword]) -> list[tuple[Any, list[_Keyword]]]:
+    """Return RE2 sets, each with its keywords, in their order."""
+    groups: dict[int, list[_Keyword]] = {}
+    total_bytes = 0
+    for keyword in keywords:
+        total_bytes += len(keyword.letters.encode())
+        groups.setdefault(total_bytes // KEYWORD_BYTES_PER_SET, []).append(keyword)
+    # RE2 needs memory for the program and for some DFA states.
+    max_bytes = MAX_PATTERN_MEMORY_BYTES + 200 * min(total_bytes, KEYWORD_BYTES_PER_SET)
+    options = re2_options(max_bytes, literal=True)
+    return [
+        (_compile_set([keyword.letters for keyword in group], options), group)
+        for group in groups.values()
+    ]
+
+
 def _match_set(search_set: Any, text: str) -> Sequence[int]:
     """Return the indices of the entries of a set that occur in a text."""
     matches: list[int] | None = search_set and search_set.Match(text)
@@ -138,10 +157,7 @@ class KeywordMatcher:
         self._invisible = {
             entry: text for entry, text in bare.items() if text and not normalize_text(text)
         }
-        letters = [keyword.letters for keyword in self._keywords]
-        # RE2 needs memory for the program and for some DFA states.
-        max_bytes = MAX_PATTERN_MEMORY_BYTES + 200 * len("".join(letters).encode())
-        self._any_keyword = _compile_set(letters, re2_options(max_bytes, literal=True))
+        self._keyword_sets = _compile_keywords(self._keywords)
         self._patterns = [(pattern, compile_pattern(pattern)) for pattern in rule.patterns]
         self._positions = [count_positions(pattern) for pattern in rule.patterns]
         sources = [compiled.pattern for _, compiled in self._patterns]
@@ -172,9 +188,7 @@ class KeywordMatcher:
     def _match_keywords(self, variant: TextVariant, budget: Budget) -> AutomodMatch | None:
         text, key = variant.spaced, variant.key
         allowed: list[Span] | None = None
-        budget.spend(len(key))
-        for index in _match_set(self._any_keyword, key):
-            keyword = self._keywords[index]
+        for keyword in self._find_occurring(key, budget):
             if variant.source and not _targets_markup(keyword.letters, keyword.letters):
                 continue
             for start, end in keyword.spans(text, key, budget):
@@ -188,6 +202,12 @@ class KeywordMatcher:
             if content in variant.text:
                 return AutomodMatch(keyword=entry, content=content)
         return None
+
+    def _find_occurring(self, key: str, budget: Budget) -> Iterator[_Keyword]:
+        for search_set, keywords in self._keyword_sets:
+            budget.spend(len(key))
+            for index in _match_set(search_set, key):
+                yield keywords[index]
 
     def _match_patterns(self, variant: TextVariant, budget: Budget) -> AutomodMatch | None:
         text = variant.text
