@@ -59,6 +59,7 @@ from hearth.core.imports.claims.models import (
 )
 from hearth.core.imports.models import ImportCursor, ImportedEntity, ImportedPage, ImportRun
 from hearth.core.messages.announcements import Crosspost
+from hearth.core.messages.characters import Character
 from hearth.core.messages.dms.events import DmChannelCreate, DmChannelDelete, DmChannelUpdate
 from hearth.core.messages.dms.models import Recipient, as_member
 from hearth.core.messages.erasure.models import ErasedMessage, Erasure, MessageCopy, RetainedTitle
@@ -249,6 +250,7 @@ Entity = (
     | Integration
     | Relationship
     | UserNote
+    | Character
     | UserSetting
     | NotificationSettings
     | PinAck

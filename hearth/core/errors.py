@@ -784,6 +784,7 @@ UNKNOWN_AUTHOR = ErrorSpec(
 UNKNOWN_IMPORT = ErrorSpec(
     0, 404, "Unknown Import", "List the imports again. A check expires after a day."
 )
+UNKNOWN_CHARACTER = ErrorSpec(0, 404, "Unknown Character", "List your characters again.")
 UNKNOWN_IMPORT_FILE = ErrorSpec(0, 404, "Unknown Export", "List the import folder again.")
 UNKNOWN_IMPORT_UPLOAD = ErrorSpec(
     0,

@@ -47,6 +47,11 @@ from hearth.core.imports.ports import ImportSourceError
 from hearth.core.imports.rich_content import find_image_urls
 from hearth.core.imports.sanitize import sanitize_text, valid_id
 from hearth.core.imports.structure import LOTTIE
+from hearth.core.messages.characters import (
+    MAX_CHARACTER_NAME_LENGTH,
+    PostedCharacter,
+    is_reserved_name,
+)
 from hearth.core.messages.embeds import ATTACHMENT_SCHEME, MAX_EMBEDS
 from hearth.core.messages.erasure.redaction import as_copy
 from hearth.core.messages.expressions.stickers import StickerItem
@@ -230,7 +235,7 @@ async def _find_thread_starters(
 
 def _is_plain(foreign: ForeignMessage, max_length: int) -> bool:
     extras = foreign.attachments or foreign.embeds or foreign.components or foreign.sticker_items
-    extras = extras or foreign.emojis or foreign.application_id
+    extras = extras or foreign.emojis or foreign.application_id or foreign.character
     return not (
         extras
         or foreign.webhook_id
@@ -309,6 +314,8 @@ class _MediaCopier:
         ):
             application_id = await self._allocate_webhook_id(foreign.application_id)
             parts.via = WebhookOrigin(application_id, application_id)
+        if foreign.character is not None and parts.via is None:
+            parts.character = await self._build_character(foreign.character)
         await self._copy_emojis(foreign)
         return parts
 
@@ -442,11 +449,20 @@ class _MediaCopier:
         """Return the webhook author of a message, with its per-message name and avatar."""
         id, author = await self._allocate_webhook_id(foreign.webhook_id or 0), foreign.author
         name = self._losses.clean_name(author.username or author.global_name, 80, "Webhook")
-        if (id, author.avatar_url) not in self._avatars:
-            self._avatars[id, author.avatar_url] = await self._copy_avatar(
-                id, author.avatar_url, name
-            )
-        return WebhookOrigin(id, name=name, avatar=self._avatars[id, author.avatar_url])
+        return WebhookOrigin(id, name=name, avatar=await self._get_avatar(id, author, name))
+
+    async def _build_character(self, foreign: ForeignUser) -> PostedCharacter | None:
+        name = self._losses.clean_name(foreign.username, MAX_CHARACTER_NAME_LENGTH, "")
+        if not name or is_reserved_name(name):
+            return None
+        id = await self._allocate_webhook_id(foreign.id)
+        return PostedCharacter(id, name, await self._get_avatar(id, foreign, name))
+
+    async def _get_avatar(self, id: int, author: ForeignUser, name: str) -> str | None:
+        url = author.avatar_url
+        if (id, url) not in self._avatars:
+            self._avatars[id, url] = await self._copy_avatar(id, url, name)
+        return self._avatars[id, url]
 
     async def _allocate_webhook_id(self, preferred_id: int) -> int:
         """Return `preferred_id`, or another ID if a user or anything outside the guild has it."""

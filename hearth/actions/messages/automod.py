@@ -90,6 +90,28 @@ async def screen_texts(
             await execute_actions(scope, scope.caller.user_id, violations, location)
 
 
+async def screen_character_name(scope: ChannelScope, name: str) -> None:
+    """Raise 200001 if a rule for messages or for profiles blocks the name of a character."""
+    await screen_texts(scope, scope.channel, name)
+    violation = scope.member and await find_profile_violation(
+        scope, replace(scope.member, nick=name)
+    )
+    if violation is None:
+        return
+    # The member's own profile is fine, so only this message is blocked.
+    actions = tuple(
+        replace(action, type=ActionType.BLOCK_MESSAGE)
+        if action.type == ActionType.BLOCK_INTERACTION
+        else action
+        for action in violation.rule.actions
+    )
+    violations = [replace(violation, rule=replace(violation.rule, actions=actions))]
+    await _reject_if_blocked(scope, scope.channel, violations, TITLE_BLOCKED)
+    if not is_repeat(("character name", name)):
+        location = ViolationLocation(scope.channel)
+        await execute_actions(scope, scope.caller.user_id, violations, location)
+
+
 async def _screen(
     scope: GuildScope,
     channel: Channel | None,
@@ -104,6 +126,14 @@ async def _screen(
     except BudgetExceededError:
         text = "AutoMod can't finish checking this text. Shorten it, and try again."
         raise ApiError(error, {"message": text}) from None
+    if violations:
+        await _reject_if_blocked(scope, channel, violations, error)
+    return violations
+
+
+async def _reject_if_blocked(
+    scope: GuildScope, channel: Channel | None, violations: Sequence[Violation], error: ErrorSpec
+) -> None:
     for violation in violations:
         if (block := violation.rule.find_action(ActionType.BLOCK_MESSAGE)) is not None:
             await execute_actions(
@@ -121,7 +151,6 @@ async def _screen(
             raise ApiError(
                 error, {"message": block.custom_message or error.text, "automod": details}
             )
-    return violations
 
 
 async def _find_violations(

@@ -20,6 +20,7 @@ from hearth.actions.messages.archive import writes_in_public
 from hearth.actions.messages.automod import screen_message
 from hearth.actions.messages.automod_actions import ViolationLocation, executing_after
 from hearth.actions.messages.bridge import bridge_mark
+from hearth.actions.messages.characters import resolve_character
 from hearth.actions.messages.components import require_bot_for_components
 from hearth.actions.messages.dm_access import open_dm_for_all
 from hearth.actions.messages.expressions.emoji_access import with_usable_emojis
@@ -254,6 +255,7 @@ async def _compose(
         # Reject before automod runs, or it would count the client's retries as spam.
         check_slow_mode(scope)
         scope.runtime.require_log_space()
+    character = None if body.character_id is None else await resolve_character(scope, body)
     if (forwarded := _forward_reference(body)) is not None:
         forward = await compose_forward(scope, body, forwarded)
         forward = replace(
@@ -261,6 +263,7 @@ async def _compose(
             public=writes_in_public(scope, body) or None,
             bridge=bridge_mark(scope, body),
             keeps_unread=_follows_unseen(scope, body) or None,
+            character=character,
         )
         return forward, None
 
@@ -310,6 +313,7 @@ async def _compose(
         public=writes_in_public(scope, body) or None,
         bridge=bridge_mark(scope, body),
         keeps_unread=_follows_unseen(scope, body) or None,
+        character=character,
     )
     if previews:
         message = with_previews(message, previews)

@@ -14,6 +14,7 @@ from msgspec.structs import replace
 
 from hearth.actions.messages.archive import is_public, writes_in_public
 from hearth.actions.messages.bridge import has_consent, is_restricted_now, was_for_discord
+from hearth.actions.messages.characters import resolve_character
 from hearth.actions.messages.consumers.unread import catch_up
 from hearth.actions.messages.create import write_message
 from hearth.actions.messages.expressions.stickers import resolve_stickers
@@ -30,6 +31,7 @@ from hearth.core.events.base import Event
 from hearth.core.idempotency import Creation
 from hearth.core.ids import created_ms, first_id
 from hearth.core.imports.bridge.audience import is_restricted
+from hearth.core.messages.characters import PostedCharacter
 from hearth.core.messages.expressions.stickers import StickerItem
 from hearth.core.messages.files.attachments import PreparedFiles
 from hearth.core.messages.models import (
@@ -105,6 +107,7 @@ class ScheduledContent(Struct):
     stickers: tuple[StickerItem, ...]
     public: bool = False
     restricted: bool = False
+    character: PostedCharacter | None = None
 
 
 @operation("GET", PATH, rate=Rate(10, per=10), runs_on="any_worker", extension=True)
@@ -155,6 +158,7 @@ async def schedule_message(scope: HumanScope, body: ScheduleCreate) -> Scheduled
         stickers=prepared.stickers,
         public=prepared.public,
         restricted=prepared.restricted,
+        character=prepared.character,
     )
     # One transaction: a crash leaves either the uploads or the scheduled message.
     rows = [replace(item, scheduled_id=message.id) for item in files.rows]
@@ -268,12 +272,14 @@ def render_scheduled_message(runtime: Runtime, message: ScheduledMessage) -> Sch
 @operation(needs=P.SEND_MESSAGES, rate=Rate(20, per=10))
 async def check_scheduled(scope: MessageScope, body: ScheduleCreate) -> ScheduledContent:
     """Return the files and stickers of a message that the caller can write in the channel."""
-    form = MessageCreateForm(attachments=body.attachments or UNSET)
+    form = MessageCreateForm(attachments=body.attachments or UNSET, character_id=body.character_id)
+    character = await resolve_character(scope, form)
     return ScheduledContent(
         await prepare_attachments(scope, form),
         await resolve_stickers(scope, body.sticker_ids or ()),
         writes_in_public(scope, body),
         is_restricted(scope.snapshot, scope.channel),
+        character,
     )
 
 
@@ -373,6 +379,8 @@ async def post_scheduled(scope: MessageScope, body: ScheduledMessage) -> None:
         message_reference=reference,
         allowed_mentions=allowed,
         sticker_ids=[sticker.id for sticker in body.stickers] or UNSET,
+        character_id=body.character and body.character.id,
+        character=body.character,
         archive_consent=body.public,
         bridge_consent=consents,
         is_withheld=not was_for_discord(scope, body),

@@ -17,7 +17,12 @@ from hearth.core.ids import MAX_ID
 from hearth.core.messages.erasure.redaction import redact_bystanders
 from hearth.core.messages.files.attachments import Attachment
 from hearth.core.messages.files.cdn_urls import parse_file_link
-from hearth.core.messages.models import USER_MESSAGE_TYPES, Message, display_author
+from hearth.core.messages.models import (
+    USER_MESSAGE_TYPES,
+    Message,
+    display_author,
+    name_with_character,
+)
 from hearth.core.messages.previews.links import find_preview_links
 from hearth.core.moderation.events import CasesUpdate, ReportsUpdate
 from hearth.core.moderation.reports.models import (
@@ -194,10 +199,11 @@ async def _copy_evidence(scope: MessageScope, message: Message) -> tuple[Attachm
 def _quote_message(scope: GuildScope, message: Message) -> QuotedMessage:
     user = display_author(message, scope.aggregate.user(message.writer_id))
     member = scope.snapshot.members.get(user.id)
+    name = (member and member.nick) or user.global_name or user_object(user).username
     return QuotedMessage(
         id=message.id,
         author_id=message.writer_id,
-        author_name=(member and member.nick) or user.global_name or user_object(user).username,
+        author_name=name_with_character(name, message, user),
         content=authored_text(message),
         files=(
             *(attachment.filename for attachment in message.attachments),

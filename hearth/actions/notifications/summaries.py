@@ -6,7 +6,7 @@ from datetime import UTC
 from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.models import Snapshot
 from hearth.core.i18n.texts import Translations
-from hearth.core.messages.models import Message, display_author
+from hearth.core.messages.models import Message, display_author, name_with_character
 from hearth.core.notifications.formatting import (
     ChannelLocation,
     MessageExcerpt,
@@ -81,10 +81,11 @@ def summarize_message(
     else:
         text = render_plain_text(message, name, strings, find_time_zone(time_zone) or UTC)
     author = display_author(message, aggregate.user(message.author_id))
+    own_name = author.username if message.by_webhook else get_display_name(aggregate, author.id)
     return MessageExcerpt(
         message_id=message.id,
         at_ms=message.sent_at_ms,
-        author=author.username if message.by_webhook else get_display_name(aggregate, author.id),
+        author=name_with_character(own_name, message, author),
         text=text,
         icon=notification_icon(author),
     )

@@ -37,6 +37,7 @@ from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.models import Snapshot
 from hearth.core.ids import MAX_ID, created_ms
 from hearth.core.imports.claims.models import AuthorClaim
+from hearth.core.messages.characters import character_object
 from hearth.core.messages.dms.models import DmChannel, DmChannelObject
 from hearth.core.messages.files.attachments import Attachment
 from hearth.core.messages.files.blobs import BlobNotFoundError
@@ -142,6 +143,7 @@ async def _collect_account_data(runtime: Runtime, user_id: int) -> dict[str, Any
         ],
         "authorizations": await list_user_authorizations(runtime, user_id),
         "notes": [note_object(note) for note in user_state.notes],
+        "characters": [character_object(row) for row in await metadata.characters(user_id)],
         "moderation": await export_moderation_data(runtime, user_id),
         "settings": settings,
         "notifications": user_state.notification_settings,
@@ -272,6 +274,8 @@ async def _write_images(runtime: Runtime, archive: ZipWriter, user_id: int) -> N
             paths[f"{guild_id}-{name}"] = f"guilds/{guild_id}/users/{user_id}/{name}s"
     for channel_id in await runtime.metadata.dm_channel_ids(user_id):
         paths[f"{channel_id}-icon"] = f"channel-icons/{channel_id}"
+    for avatar in await runtime.metadata.character_avatars(user_id):
+        paths[f"character-{avatar.hash}"] = avatar.path
     for name, path in paths.items():
         asset = await runtime.metadata.asset(path)
         if asset is not None:

@@ -20,6 +20,7 @@ account.json        your account and profile, how and where you log in, your bot
 relationships.json  friends, requests, and blocked people
 authorizations.json the applications that you have authorized
 notes.json          your notes about others
+characters.json     your characters; pictures/ has their avatars, also earlier ones that you posted
 moderation.json     your former names, invites and last visit, and your notes as a moderator
 settings.json       your client's settings and GIFs; clients' own forms are in base64
 notifications.json  your notification settings, by community

@@ -169,6 +169,8 @@ def message_image_paths(message: Message, marks: Marks) -> list[str]:
         paths += [f"emojis/{emoji.id}" for emoji in emojis]
     if (via := message.via) and via.avatar:
         paths.append(f"avatars/{via.webhook_id}/{via.avatar}")
+    if (character := message.character) and character.avatar:
+        paths.append(character.avatar_path)
     return paths
 
 
@@ -204,6 +206,11 @@ class MessageExporter(Struct, kw_only=True):
         )
         result.webhook_id = author.id if message.by_webhook else None
         result.application_id, result.tts = via and via.application_id, message.tts
+        if (character := message.character) and not author.username.startswith("deleted_user"):
+            image = self.images.get(character.avatar_path)
+            result.character = ForeignUser(
+                id=character.id, username=character.name, avatar_url=image
+            )
         if emojis := message_emojis(message, marks):
             result.emojis = [
                 replace(emoji, url=url)

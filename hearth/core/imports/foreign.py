@@ -335,6 +335,8 @@ class ForeignMessage(Struct, kw_only=True, omit_defaults=True, gc=False):
     former_channel_ids: Sequence[int] | None = None
     """The channels that it was moved from. Empty if only a reply to it was moved."""
     page: ForeignPage | None = None
+    character: ForeignUser | None = None
+    """The name and avatar that the author posted under."""
     parts_left_out: int = 0
     """The number of visible parts that this model has no field for."""
     synthetic: bool = False

@@ -46,6 +46,7 @@ from hearth.core.imports.sanitize import (
     valid_id,
 )
 from hearth.core.imports.structure import sanitize_emoji_name
+from hearth.core.messages.characters import PostedCharacter
 from hearth.core.messages.erasure.models import DELETED_NAME
 from hearth.core.messages.expressions.stickers import StickerItem
 from hearth.core.messages.files.attachments import IS_SPOILER
@@ -194,6 +195,7 @@ class MessageMedia(Struct, gc=False):
     files: FilesByUrl = {}
     stickers: tuple[StickerItem, ...] = ()
     names: tuple[str, ...] = ()
+    character: PostedCharacter | None = None
 
 
 NO_MEDIA = MessageMedia()
@@ -238,6 +240,7 @@ class ImportedMessageBuilder(Struct, kw_only=True):
             mentions=self._convert_mentions(foreign) if foreign.mentions else (),
             mention_roles=self._convert_role_mentions(foreign) if foreign.mention_roles else (),
             via=via,
+            character=parts.character,
         )
         if foreign.type or foreign.message_reference or foreign.interaction:
             message = self._with_type_fields(message, foreign)

@@ -25,6 +25,11 @@ from hearth.core.guilds.members import Member, PartialMemberObject, partial_memb
 from hearth.core.ids import CORRECTIONS, correct_edit_ms, created_ms
 from hearth.core.imports.bridge.models import OUTBOUND
 from hearth.core.imports.claims.models import AuthorReassignment
+from hearth.core.messages.characters import (
+    PostedCharacter,
+    PostedCharacterObject,
+    posted_character_object,
+)
 from hearth.core.messages.embeds import (
     MAX_EMBEDS,
     Embed,
@@ -220,6 +225,8 @@ class Message(Struct, frozen=True, gc=False, cache_hash=True, array_like=True, k
     own_time_ms: int | None = None
     """The time at which it was sent, if its ID says otherwise. See `encode_record`."""
     page: SharedPage | None = None
+    character: PostedCharacter | None = None
+    """Read it with `shown_character`."""
 
     @property
     def sent_at_ms(self) -> int:
@@ -354,6 +361,8 @@ class MessageObject(Struct, gc=False, kw_only=True):
     """Present in the notice that a move leaves behind."""
     page: PageObject | UnsetType = UNSET
     """Present if the message is a shared page, whose text others than its author may write."""
+    character: PostedCharacterObject | UnsetType = UNSET
+    """The name and avatar that the author chose. Show the author's own name beside it."""
 
 
 NO_EMBEDS = Raw(b"[]")
@@ -384,6 +393,19 @@ def display_author(message: Message, user: User) -> User:
     if via is None or via.name is None:
         return user
     return User(id=via.webhook_id, username=via.name, avatar=via.avatar, bot=True)
+
+
+def shown_character(message: Message, author: User) -> PostedCharacter | None:
+    """Return a message's character. It could identify a deleted author, so theirs is hidden."""
+    if message.character is None or author.is_deleted or author.imported_name == "deleted_user":
+        return None
+    return message.character
+
+
+def name_with_character(name: str, message: Message, author: User) -> str:
+    """Return an author's name for plain text. It comes first, so that cutting can't hide it."""
+    character = shown_character(message, author)
+    return name if character is None else f"{name} ({character.name})"
 
 
 @lru_cache(2048)
@@ -469,6 +491,8 @@ def message_object(
             editor_id=str(message.writer_id),
             has_coauthors=message.has_coauthors,
         )
+    if message.character is not None and (character := shown_character(message, author)):
+        rendered.character = posted_character_object(character)
     if nonce is not None:
         rendered.nonce = nonce
     reference = message.reference
@@ -629,6 +653,8 @@ class MessageCreateForm(FieldsWithPoll, kw_only=True):
     tts: bool | None = None
     message_reference: ReferenceRequest | None = None
     shared_client_theme: Any = UNSET
+    character_id: Snowflake | None = None
+    """One of the author's characters. It needs USE_CHARACTERS."""
     last_read_id: Snowflake | None = None
     """The author's read position. If the channel has a newer message, it stays unread."""
     archive_consent: bool = True

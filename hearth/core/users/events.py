@@ -15,6 +15,7 @@ from hearth.core.events.base import (
     guild_id_of,
 )
 from hearth.core.guilds.members import Member, member_object
+from hearth.core.messages.characters import CharacterObject
 from hearth.core.serialization import timestamp
 from hearth.core.users.auth.security import SecurityEvent, security_event_object
 from hearth.core.users.models import PrivateUserObject
@@ -225,6 +226,17 @@ class ArchiveConsentUpdate(UserEvent):
 
     def data(self, context: EventContext) -> Any:
         return {}
+
+
+@event("USER_CHARACTERS_UPDATE", intent=USERS_ONLY_INTENT, to="user")
+class UserCharactersUpdate(UserEvent):
+    """A character changed, or is null if it was deleted. Without `id`, fetch the whole list."""
+
+    character_id: int | None
+    character: CharacterObject | None
+
+    def data(self, context: EventContext) -> Any:
+        return {"id": self.character_id and str(self.character_id), "character": self.character}
 
 
 @event("USER_GIFS_UPDATE", intent=USERS_ONLY_INTENT, to="user")

@@ -48,7 +48,7 @@ TAGS = (
         "/invites /channels/*/invites /guilds/*/invites /guilds/*/vanity-url"),
     Tag("Message", "Messages, reactions, pins, search, and saved and scheduled messages.",
         "/channels/*/messages /channels/*/pins /guilds/*/messages /users/@me/saved-messages"
-        " /users/@me/scheduled-messages /users/@me/messages /guilds/*/pages"),
+        " /users/@me/scheduled-messages /users/@me/messages /guilds/*/pages /users/@me/characters"),
     Tag("Moderation", "Bans, pruning, raid protection, moderator notes and undo.",
         "/guilds/*/bans /guilds/*/bulk-ban /guilds/*/prune /guilds/*/actions /guilds/*/people"
         " /guilds/*/members/actions /guilds/*/incident-actions /guilds/*/raid-protection"

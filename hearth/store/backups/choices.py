@@ -136,6 +136,7 @@ CHOICES = (
     ),
     Choice("blocks and friendships", "relationships", _PAIR),
     Choice("user notes", "notes", _PAIR),
+    Choice("deletions of characters", "characters", _USER, "delete", optional=True),
     Choice("privacy and notification settings", "settings", _USER),
     Choice("privacy and notification settings", "notification_settings", _USER),
     Choice("public archive choices", "archive_consents", _MEMBER, "update insert"),

@@ -27,6 +27,7 @@ from hearth.store.metadata.queries.automod import AUTOMOD_RULES
 from hearth.store.metadata.queries.bans import BAN_SWEEPS, BANS
 from hearth.store.metadata.queries.bridge import BRIDGE_TABLES
 from hearth.store.metadata.queries.channels import CHANNELS
+from hearth.store.metadata.queries.characters import CHARACTERS
 from hearth.store.metadata.queries.claims import AUTHOR_TABLES
 from hearth.store.metadata.queries.commands import COMMAND_PERMISSIONS, COMMANDS
 from hearth.store.metadata.queries.devices import DEVICE_USES, DEVICES
@@ -181,6 +182,7 @@ TABLES: tuple[Table[Any], ...] = (
     SAVED_MESSAGES,
     SCHEDULED_MESSAGES,
     SCHEDULED_LOGINS,
+    CHARACTERS,
     SCHEDULED_EVENTS,
     ATTENDANCES,
     TEMPLATES,

@@ -27,6 +27,7 @@ from hearth.store.metadata.queries.bans import BanQueries
 from hearth.store.metadata.queries.bridge import BridgeQueries
 from hearth.store.metadata.queries.cascades import CascadeQueries
 from hearth.store.metadata.queries.channels import ChannelQueries
+from hearth.store.metadata.queries.characters import CharacterQueries
 from hearth.store.metadata.queries.claims import ClaimQueries
 from hearth.store.metadata.queries.commands import CommandQueries
 from hearth.store.metadata.queries.console import ConsoleQueries
@@ -161,6 +162,7 @@ class SqlMetadataStore(
     SavedMessageQueries,
     ScheduledEventQueries,
     ScheduledMessageQueries,
+    CharacterQueries,
     LoginMethodQueries,
     SecurityQueries,
     RelationshipQueries,

@@ -79,6 +79,7 @@ ACCOUNT_WIDE = names("""
     update_user_settings set_archive_consent set_bridge_consent
     approve_login_code create_login_code delete_login_code create_recovery_key
     secure_my_account remove_review_item
+    create_character update_character delete_character import_characters download_character_avatar
 """)
 """Operations on the caller's own account and applications. Only disabling stops them."""
 

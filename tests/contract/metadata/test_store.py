@@ -266,7 +266,7 @@ async def test_deleting_a_guild_deletes_its_records(populated: SqlMetadataStore)
         "request_logs",
         "users", "credentials", "tokens", "applications", "channels", "recipients",
         "operator_log", "token_uses", "accounts", "second_factors", "recovery_codes", "links",
-        "alerts", "stored_settings", "figures",
+        "alerts", "stored_settings", "figures", "characters",
         "relationships", "notes", "settings", "notification_settings", "dismissed_mentions",
         "saved_messages", "scheduled_messages", "harvests", "notification_decisions",
         "assets", "mail_addresses", "letters", "digests", "known_devices",

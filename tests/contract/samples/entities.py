@@ -28,6 +28,7 @@ from hearth.core.guilds.models import Guild
 from hearth.core.guilds.roles import Role
 from hearth.core.idempotency import Receipt
 from hearth.core.ids import EPOCH_MS
+from hearth.core.messages.characters import Character, CharacterTag, PostedCharacter
 from hearth.core.messages.dms.models import Recipient
 from hearth.core.messages.expressions.emojis import Emoji, EmojiImage
 from hearth.core.messages.expressions.stickers import Sticker, StickerItem
@@ -384,6 +385,10 @@ scheduled_message = ScheduledMessage(
     pushed=False,
     public=True,
     restricted=True,
+    character=PostedCharacter(1008, "Mira", "ab"),
+)
+character = Character(
+    id=1008, user_id=ANN, name="Mira", avatar="ab", tags=(CharacterTag("[", "]"),), source="abcde"
 )
 emoji = Emoji(
     id=1004,
@@ -773,6 +778,7 @@ ENTITIES: list[Struct] = [
     saved_message,
     scheduled_message,
     scheduled_login,
+    character,
     pin_ack,
     notification_settings,
     setting,
@@ -895,6 +901,7 @@ async def stored_entities(directory: SqlMetadataStore) -> list[Struct]:
     found += [await directory.get_command(961), *await directory.list_command_permissions(GUILD)]
     found += [await directory.get_interaction(981), await directory.get_ephemeral_message(982)]
     found += await directory.scheduled_messages(ANN)
+    found += await directory.characters(ANN)
     found += [
         *await directory.scheduled_logins(ANN),
         *await directory.list_departures(GUILD, [BOB]),

@@ -92,6 +92,7 @@ KEPT = {
         f"REPLACE INTO relationships VALUES ({BOB}, {ANN}, 2, 1, NULL)",
     ],
     "user notes": ["DELETE FROM notes"],
+    "deletions of characters": ["DELETE FROM characters"],
     "privacy and notification settings": [
         f"INSERT INTO settings VALUES ({BOB}, 16, x'7b7d')",
         "UPDATE settings SET data = x'7b7d'",

@@ -15,7 +15,7 @@ from hearth.core.community.archive.views import (
 )
 from hearth.core.guilds.channels import FORUM_TYPES, Channel
 from hearth.core.guilds.models import Snapshot
-from hearth.core.messages.models import Message
+from hearth.core.messages.models import Message, name_with_character
 from hearth.core.text.references import PageLink, Reference, find_references
 from hearth.runtime.moderation.paused import is_invite_paused
 from hearth.runtime.runtime import Runtime
@@ -76,10 +76,14 @@ async def render_messages(scope: ArchiveScope, public: Sequence[Message]) -> lis
             for part in parts[message.id]
         )
         reply_to = message.reference and message.id not in sources and message.reference.message_id
+        author = authors[message.id]
+        if message.character is not None:
+            user = scope.runtime.user(message.author_id)
+            author = redact(name_with_character(author, message, user))
         rendered.append(
             ArchiveMessage(
                 id=message.id,
-                author=authors[message.id],
+                author=author,
                 is_bot=message.by_webhook or scope.runtime.user(message.author_id).bot,
                 text=content.text,
                 parts=others,

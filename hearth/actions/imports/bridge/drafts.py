@@ -16,7 +16,13 @@ from hearth.core.imports.foreign import ForeignGuild
 from hearth.core.imports.ports import DiscordRejectedError
 from hearth.core.messages.files.attachments import Attachment
 from hearth.core.messages.files.blobs import BlobNotFoundError
-from hearth.core.messages.models import Message, MessageFlag, MessageType, display_author
+from hearth.core.messages.models import (
+    Message,
+    MessageFlag,
+    MessageType,
+    display_author,
+    shown_character,
+)
 from hearth.core.permissions import P
 from hearth.core.text.markdown_writer import escape
 
@@ -97,7 +103,10 @@ async def build_draft(
     await runtime.load_users([message.author_id])
     user, origin = display_author(message, runtime.user(message.author_id)), runtime.settings.origin
     name = (member and member.nick) or user.global_name or user.username
-    has_avatar = user.avatar and origin.startswith("https://")
+    avatar = user.avatar and f"avatars/{user.id}/{user.avatar}"
+    if character := shown_character(message, user):  # `format_name` adds the real username.
+        name, avatar = character.name, character.avatar and character.avatar_path
+    has_avatar = avatar and origin.startswith("https://")
     text, pinged = await _translate(link, stream, message)
     flags = message.flags & _KEPT_FLAGS
     if not bits & P.EMBED_LINKS:
@@ -105,7 +114,7 @@ async def build_draft(
     return Draft(
         message=message,
         name=payloads.format_name(name, None if message.by_webhook else user.username),
-        avatar_url=f"{origin}/cdn/avatars/{user.id}/{user.avatar}.png" if has_avatar else None,
+        avatar_url=f"{origin}/cdn/{avatar}.png" if has_avatar else None,
         text=text,
         url=f"{origin}/channels/{link.guild_id}/{message.channel_id}/{message.id}",
         pinged=pinged,

@@ -4,6 +4,11 @@ from collections.abc import Iterable
 
 from msgspec import UNSET, Struct, UnsetType
 
+from hearth.core.messages.characters import (
+    PostedCharacter,
+    PostedCharacterObject,
+    posted_character_object,
+)
 from hearth.core.messages.expressions.stickers import StickerItem, StickerItemObject, sticker_item
 from hearth.core.messages.files.attachments import Attachment, AttachmentObject
 from hearth.core.messages.models import (
@@ -46,6 +51,7 @@ class ScheduledMessage(Struct, frozen=True, gc=False, kw_only=True):
     """Whether the channel was on the web when the text was written."""
     restricted: bool = False
     """Whether the channel had fewer readers than its side on Discord when the text was written."""
+    character: PostedCharacter | None = None
 
 
 class ScheduledForm(MessageCreateForm, kw_only=True):
@@ -53,6 +59,8 @@ class ScheduledForm(MessageCreateForm, kw_only=True):
 
     is_withheld: bool = False
     """Whether it was written for fewer people than a bridge to Discord would reach."""
+    character: PostedCharacter | None = None
+    """The character as it was when the message was scheduled."""
 
 
 class ScheduledLogin(Struct, frozen=True, gc=False, kw_only=True):
@@ -81,6 +89,7 @@ class ScheduledMessageObject(Struct, gc=False, kw_only=True):
     error: SendError | None
     attachments: tuple[AttachmentObject, ...]
     sticker_items: list[StickerItemObject]
+    character: PostedCharacterObject | UnsetType = UNSET
 
 
 class ScheduleCreate(Form, kw_only=True):
@@ -97,6 +106,7 @@ class ScheduleCreate(Form, kw_only=True):
     ping: bool = True
     attachments: AttachmentRequests | None = None
     sticker_ids: StickerIds | None = None
+    character_id: Snowflake | None = None
     nonce: Nonce | None = None
     enforce_nonce: bool | None = None
     archive_consent: bool = True
@@ -144,4 +154,5 @@ def scheduled_message_object(
         error=None if code is None else SendError(code, message.error or ""),
         attachments=files,
         sticker_items=[sticker_item(sticker) for sticker in message.stickers],
+        character=posted_character_object(message.character) if message.character else UNSET,
     )

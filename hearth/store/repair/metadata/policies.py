@@ -69,6 +69,7 @@ _IMAGE_IS_USED = (
     "b.emoji_id IN (SELECT id FROM emojis) OR b.sticker_id IN (SELECT id FROM stickers)"
     " OR b.hash IN (SELECT avatar FROM users WHERE id = b.user_id"
     " UNION SELECT banner FROM accounts WHERE user_id = b.user_id"
+    " UNION SELECT avatar FROM characters WHERE user_id = b.user_id"
     " UNION SELECT icon FROM guilds WHERE id = b.guild_id"
     " UNION SELECT icon FROM roles WHERE id = b.role_id)"
 )
@@ -133,6 +134,7 @@ POLICIES = {
         f"{_AUTHORS} WHERE guild_id IN (SELECT guild_id FROM bridged_channels)",
     ),
     "notes": _content("user notes"),
+    "characters": _content("characters"),
     "notification_settings": _bookkeeping("notification settings"),
     "notification_decisions": _bookkeeping("notification histories"),
     "read_states": _bookkeeping("read marks"),

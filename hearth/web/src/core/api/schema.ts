@@ -102,6 +102,8 @@ export type AutomodActionObject = { type: number; metadata: ActionMetadataObject
 
 export type AutomodDryRunObject = { checked: number; caught: number; catches: Array<ViolationObject> };
 
+export type AvatarDownload = { url: string };
+
 export type BackupCodeObject = { user_id: string; code: string; consumed: boolean };
 
 export type BackupCodes = { backup_codes: Array<BackupCodeObject> };
@@ -177,6 +179,20 @@ export type ChannelPosition = { id?: string | number | null; position?: number |
 export type ChannelRetentionForm = { message_days: number | null; file_days: number | null; keep_pins?: boolean; exempt?: boolean };
 
 export type ChannelSelect = { id?: number | null; custom_id: string; placeholder?: string | null; min_values?: number | null; max_values?: number | null; disabled?: boolean | null; required?: boolean | null; default_values?: Array<DefaultValue> | null; channel_types?: Array<number> | null; type: 8 };
+
+export type CharacterCreate = { name: string; tags?: Array<CharacterTag>; avatar?: string | null };
+
+export type CharacterFile = { file: string };
+
+export type CharacterImportObject = { created: number; existing: number; skipped: Array<CharacterSkip>; avatars: Array<MissingAvatar> };
+
+export type CharacterObject = { id: string; name: string; avatar: string | null; tags: Array<CharacterTag> };
+
+export type CharacterPatch = { name?: string; tags?: Array<CharacterTag>; avatar?: string | null };
+
+export type CharacterSkip = { name: string; reason: "entry_invalid" | "name_invalid" | "too_many" | "tag_invalid" | "tag_taken" | "tags_not_kept" | "avatar_private" | "avatar_expired" };
+
+export type CharacterTag = { prefix?: string; suffix?: string };
 
 export type Checkbox = { id?: number | null; custom_id: string; default?: boolean | null; type: 23 };
 
@@ -382,7 +398,7 @@ export type FoundMemberObject = { guild_id: string; member: MemberObject };
 
 export type FoundMembersObject = { members: Array<FoundMemberObject>; unavailable_ids: Array<string> };
 
-export type FoundMessageObject = { id: string; type: number; channel_id: string; author: UserObject; content: string; timestamp: string; edited_timestamp: string | null; tts: boolean; mention_everyone: boolean; mentions: Array<UserObject>; mention_roles: Array<string>; embeds: Array<EmbedObject>; flags: number; attachments: Array<AttachmentObject>; components: unknown; pinned: boolean; reactions?: Array<ReactionObject>; sticker_items?: Array<StickerItemObject>; nonce?: string | number; message_reference?: MessageReferenceObject; referenced_message?: MessageObject | null; guild_id?: string; member?: PartialMemberObject; channel_type?: number; thread?: ThreadObject; call?: CallRecordObject; webhook_id?: string; application_id?: string; interaction_metadata?: MetadataObject; interaction?: MessageInteractionObject; poll?: PollObject; message_snapshots?: Array<SnapshotObject>; bridge?: string; keeps_unread?: boolean; reaction_roles?: Array<ReactionRoleObject>; moved?: MoveNoticeObject; page?: PageObject; hit: boolean };
+export type FoundMessageObject = { id: string; type: number; channel_id: string; author: UserObject; content: string; timestamp: string; edited_timestamp: string | null; tts: boolean; mention_everyone: boolean; mentions: Array<UserObject>; mention_roles: Array<string>; embeds: Array<EmbedObject>; flags: number; attachments: Array<AttachmentObject>; components: unknown; pinned: boolean; reactions?: Array<ReactionObject>; sticker_items?: Array<StickerItemObject>; nonce?: string | number; message_reference?: MessageReferenceObject; referenced_message?: MessageObject | null; guild_id?: string; member?: PartialMemberObject; channel_type?: number; thread?: ThreadObject; call?: CallRecordObject; webhook_id?: string; application_id?: string; interaction_metadata?: MetadataObject; interaction?: MessageInteractionObject; poll?: PollObject; message_snapshots?: Array<SnapshotObject>; bridge?: string; keeps_unread?: boolean; reaction_roles?: Array<ReactionRoleObject>; moved?: MoveNoticeObject; page?: PageObject; character?: PostedCharacterObject; hit: boolean };
 
 export type FoundPostsObject = { threads: Array<ThreadObject>; members: Array<ThreadMemberObject>; has_more: boolean; total_results: number; first_messages?: Array<MessageObject>; users?: Array<UserObject>; matching_messages?: Array<FoundMessageObject>; doing_deep_historical_index?: boolean };
 
@@ -612,13 +628,13 @@ export type MessageCallback = { data?: WebhookExecute | null; type: 4 };
 
 export type MessageCount = { count: number; capped: boolean };
 
-export type MessageCreateForm = { content?: string | null; embeds?: Array<Embed> | null; allowed_mentions?: AllowedMentions | null; flags?: string | number | null; attachments?: Array<AttachmentRequest> | null; components?: Array<ActionRow | SectionComponent | TextDisplay | MediaGallery | FileDisplay | Separator | Collapsible | Container> | null; sticker_ids?: Array<string | number> | null; poll?: PollCreate | null; nonce?: string | number | null; enforce_nonce?: boolean | null; tts?: boolean | null; message_reference?: ReferenceRequest | null; shared_client_theme?: unknown; last_read_id?: string | number | null; archive_consent?: boolean; bridge_consent?: boolean; first_attempt_ms?: number | null; written_after_id?: string | number | null };
+export type MessageCreateForm = { content?: string | null; embeds?: Array<Embed> | null; allowed_mentions?: AllowedMentions | null; flags?: string | number | null; attachments?: Array<AttachmentRequest> | null; components?: Array<ActionRow | SectionComponent | TextDisplay | MediaGallery | FileDisplay | Separator | Collapsible | Container> | null; sticker_ids?: Array<string | number> | null; poll?: PollCreate | null; nonce?: string | number | null; enforce_nonce?: boolean | null; tts?: boolean | null; message_reference?: ReferenceRequest | null; shared_client_theme?: unknown; character_id?: string | number | null; last_read_id?: string | number | null; archive_consent?: boolean; bridge_consent?: boolean; first_attempt_ms?: number | null; written_after_id?: string | number | null };
 
 export type MessageEdit = { content?: string | null; embeds?: Array<Embed> | null; allowed_mentions?: AllowedMentions | null; flags?: string | number | null; attachments?: Array<AttachmentRequest> | null; components?: Array<ActionRow | SectionComponent | TextDisplay | MediaGallery | FileDisplay | Separator | Collapsible | Container> | null; sticker_ids?: Array<string | number> | null; archive_consent?: boolean; page_version_id?: string | number };
 
 export type MessageInteractionObject = { id: string; type: number; name: string; user: UserObject };
 
-export type MessageObject = { id: string; type: number; channel_id: string; author: UserObject; content: string; timestamp: string; edited_timestamp: string | null; tts: boolean; mention_everyone: boolean; mentions: Array<UserObject>; mention_roles: Array<string>; embeds: Array<EmbedObject>; flags: number; attachments: Array<AttachmentObject>; components: unknown; pinned: boolean; reactions?: Array<ReactionObject>; sticker_items?: Array<StickerItemObject>; nonce?: string | number; message_reference?: MessageReferenceObject; referenced_message?: MessageObject | null; guild_id?: string; member?: PartialMemberObject; channel_type?: number; thread?: ThreadObject; call?: CallRecordObject; webhook_id?: string; application_id?: string; interaction_metadata?: MetadataObject; interaction?: MessageInteractionObject; poll?: PollObject; message_snapshots?: Array<SnapshotObject>; bridge?: string; keeps_unread?: boolean; reaction_roles?: Array<ReactionRoleObject>; moved?: MoveNoticeObject; page?: PageObject };
+export type MessageObject = { id: string; type: number; channel_id: string; author: UserObject; content: string; timestamp: string; edited_timestamp: string | null; tts: boolean; mention_everyone: boolean; mentions: Array<UserObject>; mention_roles: Array<string>; embeds: Array<EmbedObject>; flags: number; attachments: Array<AttachmentObject>; components: unknown; pinned: boolean; reactions?: Array<ReactionObject>; sticker_items?: Array<StickerItemObject>; nonce?: string | number; message_reference?: MessageReferenceObject; referenced_message?: MessageObject | null; guild_id?: string; member?: PartialMemberObject; channel_type?: number; thread?: ThreadObject; call?: CallRecordObject; webhook_id?: string; application_id?: string; interaction_metadata?: MetadataObject; interaction?: MessageInteractionObject; poll?: PollObject; message_snapshots?: Array<SnapshotObject>; bridge?: string; keeps_unread?: boolean; reaction_roles?: Array<ReactionRoleObject>; moved?: MoveNoticeObject; page?: PageObject; character?: PostedCharacterObject };
 
 export type MessageReferenceObject = { type: number; channel_id: string; message_id?: string; guild_id?: string };
 
@@ -631,6 +647,8 @@ export type MfaLevelPut = { level: 0 | 1 };
 export type MfaLogin = { ticket: string; code: string };
 
 export type MfaLoginObject = { user_id: string; token: string; user_settings: LoginSettings };
+
+export type MissingAvatar = { character_id: string; name: string; url: string };
 
 export type Modal = { custom_id: string; title: string; components: Array<InputRow | LabelComponent | TextDisplay> };
 
@@ -814,6 +832,8 @@ export type PostAnswerObject = { message?: MessageObject; post?: ThreadObject };
 
 export type PostObject = { id: string; type: number; guild_id: string; parent_id: string; owner_id: string; name: string; flags: number; last_message_id: string | null; rate_limit_per_user: number; thread_metadata: ThreadMetadataObject; message_count: number; total_message_sent: number; member_count: number; last_pin_timestamp?: string; applied_tags?: Array<string>; member?: ThreadMemberObject; newly_created?: boolean; contact?: boolean; last_reply?: LastReplyObject; replied?: boolean; solved?: boolean; answer_id?: string; message: MessageObject };
 
+export type PostedCharacterObject = { id: string; name: string; avatar: string | null };
+
 export type PreferencesObject = { keywords: Array<string>; delay_s: number; quiet_hours: Array<QuietHours>; time_zone: string; allowed_user_ids: Array<string>; show_text: boolean; mail: "hourly" | "daily" | "never"; automatic_time_zone: boolean };
 
 export type PreferencesPatch = { keywords?: Array<string>; delay_s?: number; quiet_hours?: Array<QuietHours>; time_zone?: string; allowed_user_ids?: Array<string | number>; show_text?: boolean; mail?: "hourly" | "daily" | "never"; automatic_time_zone?: boolean };
@@ -996,13 +1016,13 @@ export type SavePut = { due_at?: string | null };
 
 export type SavedMessageObject = { message: MessageObject | null; save_data: SaveData };
 
-export type ScheduleCreate = { channel_id: string | number; scheduled_at: string; content?: string; reply_to?: string | number | null; ping?: boolean; attachments?: Array<AttachmentRequest> | null; sticker_ids?: Array<string | number> | null; nonce?: string | number | null; enforce_nonce?: boolean | null; archive_consent?: boolean };
+export type ScheduleCreate = { channel_id: string | number; scheduled_at: string; content?: string; reply_to?: string | number | null; ping?: boolean; attachments?: Array<AttachmentRequest> | null; sticker_ids?: Array<string | number> | null; character_id?: string | number | null; nonce?: string | number | null; enforce_nonce?: boolean | null; archive_consent?: boolean };
 
 export type ScheduleEdit = { scheduled_at?: string; content?: string; archive_consent?: boolean };
 
 export type ScheduledEventObject = { id: string; guild_id: string; name: string; description: string | null; channel_id: string | null; creator_id: string | null; image: string | null; scheduled_start_time: string; scheduled_end_time: string | null; status: number; entity_type: number; entity_id: string | null; entity_metadata: LocationObject | null; recurrence_rule: RecurrenceObject | null; guild_scheduled_event_exceptions: Array<ExceptionObject>; privacy_level: number; creator?: UserObject; user_count?: number; user_rsvp?: AttendanceObject | null };
 
-export type ScheduledMessageObject = { id: string; channel_id: string; scheduled_at: string; content: string; reply_to: string | null; ping: boolean; error: SendError | null; attachments: Array<AttachmentObject>; sticker_items: Array<StickerItemObject> };
+export type ScheduledMessageObject = { id: string; channel_id: string; scheduled_at: string; content: string; reply_to: string | null; ping: boolean; error: SendError | null; attachments: Array<AttachmentObject>; sticker_items: Array<StickerItemObject>; character?: PostedCharacterObject };
 
 export type SearchResultsObject = { messages: Array<Array<FoundMessageObject>>; total_results: number; doing_deep_historical_index: boolean; threads: Array<ThreadObject>; members: Array<ThreadMemberObject> };
 
@@ -1391,6 +1411,7 @@ export type EventName =
   | "THREAD_UPDATE"
   | "TYPING_START"
   | "USER_CASES_UPDATE"
+  | "USER_CHARACTERS_UPDATE"
   | "USER_GIFS_UPDATE"
   | "USER_GUILD_SETTINGS_UPDATE"
   | "USER_NOTE_UPDATE"
