@@ -340,6 +340,19 @@ class RegistrationConfig(Struct, frozen=True, kw_only=True):
     to register and log in. Links and tokens from `hearth admin` still work.
     """
 
+    guests: Literal["auto", "on", "off"] = "auto"
+    """Whether communities can let guests without an account into calls. `auto` means on, unless
+    `mode` is `closed` or `sso_only` is set. Turning this off removes all guests and pauses their
+    links.
+    """
+
+    @property
+    def allows_guests(self) -> bool:
+        """Whether guest links work."""
+        if self.guests == "auto":
+            return self.mode != "closed" and not self.sso_only
+        return self.guests == "on"
+
 
 class CommunitiesConfig(Struct, frozen=True, kw_only=True):
     """New communities."""

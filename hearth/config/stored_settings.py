@@ -40,7 +40,7 @@ RESTART_REQUIRED = (
 
 EDITABLE_SETTINGS = (
     *_qualify("server", "name icon_data privacy_url terms_url legal_notice_url"),
-    "registration.mode",
+    *_qualify("registration", "mode guests"),
     "communities.creators",
     "limits.scale",
     *_qualify("applications", "creators per_person"),

@@ -124,6 +124,7 @@ from hearth.core.users.events import (
 from hearth.core.users.models import Application, Credential, ReadState, Token, User
 from hearth.core.users.relationships import Relationship, UserNote
 from hearth.core.users.settings import DismissedMention, NotificationSettings, PinAck, UserSetting
+from hearth.core.voice.guests import GuestVisit
 from hearth.core.voice.models import Call, StageInstance, VoiceChannel, VoiceState
 from hearth.core.voice.remotes import VoiceRemote
 from hearth.core.voice.soundboard import Sound
@@ -258,6 +259,7 @@ Entity = (
     | StoredDevice
     | DeviceUse
     | VoiceRemote
+    | GuestVisit
     | LoginCode
     | SecurityEvent
     | FormerAddress

@@ -295,6 +295,7 @@ MAX_VOICE_ROOMS = ErrorSpec(
     "The community or the category has no space for another voice room",
     "Join an open room, or wait until one closes.",
 )
+MAX_KNOCKS = ErrorSpec(990804, 400, "Too many visitors are waiting", "Try again in a few minutes.")
 MAX_INVITES = ErrorSpec(
     30016, 400, "Maximum number of invites reached (1000)", "Revoke an invite first."
 )
@@ -712,6 +713,19 @@ MOVE_NOT_CONFIRMED = ErrorSpec(
 MESSAGES_CHANGING = ErrorSpec(
     990753, 503, "The messages keep changing", "Wait: the server finishes the move by itself."
 )
+UNKNOWN_KNOCK = ErrorSpec(
+    990801, 404, "Unknown knock", "The visitor has left, or somebody else has answered."
+)
+GUESTS_NOT_ALLOWED = ErrorSpec(
+    990802,
+    400,
+    "Guests can't join this channel",
+    "Use a voice channel that isn't age-restricted, a lobby or locked. See `registration.guests`.",
+)
+GUEST_LINK = ErrorSpec(
+    990803, 400, "This link is only for guests", "Ask a member for an invite to the community."
+)
+CALL_FULL = ErrorSpec(990805, 400, "The call is full", "Raise the channel's user limit.")
 NOBODY_BANNED = ErrorSpec(
     500000,
     400,

@@ -10,7 +10,6 @@ from msgspec import UNSET, Struct
 
 from hearth.core.errors import FEATURE_DISABLED, ApiError, ErrorSpec, form_errors
 from hearth.core.guilds.channels import SPOILER_CHANNEL
-from hearth.core.guilds.invites import GUEST_INVITE
 
 
 class UnsupportedParam(Struct, frozen=True, gc=False):
@@ -55,7 +54,6 @@ UNSUPPORTED_PARAMS: tuple[UnsupportedParam, ...] = (
     ),
     UnsupportedParam("create_channel_invite", "target_type", _ACTIVITIES, values=(2,)),
     UnsupportedParam("create_channel_invite", "target_application_id", _ACTIVITIES),
-    UnsupportedParam("create_channel_invite", "flags", "there are no guests", bits=GUEST_INVITE),
     UnsupportedParam("create_guild_channel", "flags", _SPOILERS, bits=SPOILER_CHANNEL),
     UnsupportedParam("update_channel", "flags", _SPOILERS, bits=SPOILER_CHANNEL),
     UnsupportedParam("create_my_guild", "channels.flags", _SPOILERS, bits=SPOILER_CHANNEL),

@@ -24,7 +24,7 @@ def greeting_steps(
     joining = {row.user_id for row in store_only if isinstance(row, JoinSource)}
     admitted = AdmittedMembers([], before.member_count)
     for member in save:
-        if isinstance(member, Member) and not member.holds:
+        if isinstance(member, Member) and not member.holds and not member.is_guest:
             former = before.members.get(member.user_id)
             if former is None:
                 admitted.member_count += 1

@@ -67,6 +67,13 @@ async def _offboard_members(runtime: Runtime, change: Change) -> None:
         change.events = [*change.events, *extra.events]
 
 
+async def _log_out_guests(runtime: Runtime, change: Change) -> None:
+    """End a guest's token along with their membership. A job then deletes the account."""
+    for row in change.removed:
+        if type(row) is Member and row.is_guest:
+            change.delete = [*change.delete, *await runtime.metadata.user_tokens(row.user_id)]
+
+
 async def _greet_members(runtime: Runtime, change: Change) -> None:
     if call := change.call:
         change.job_steps += greeting_steps(call.before, change.save, change.store_only)
@@ -139,6 +146,7 @@ COMMIT_RULES: Sequence[Callable[[Runtime, Change], Awaitable[None]]] = (
     _give_auto_role,
     _pass_on_automations,
     _offboard_members,
+    _log_out_guests,
     # The rest needs the final members and channels.
     _greet_members,
     _update_role_menus,

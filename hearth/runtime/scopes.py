@@ -590,6 +590,15 @@ class MessageScope(ChannelScope):
             raise ApiError(MISSING_ACCESS)
 
 
+class SystemGuildScope(GuildScope):
+    """For the server itself, acting in the guild `guild_id`."""
+
+    def authorize(self) -> None:
+        if self.caller.kind != "system":
+            raise ApiError(UNAUTHORIZED)
+        super().authorize()
+
+
 class OperatorScope(Scope):
     """For the operator of the server, through the admin socket. It has no aggregate."""
 

@@ -27,6 +27,8 @@ class RuntimeSettings(Struct, kw_only=True):
     """Multiplier for all rate limits."""
     registration: str = "invite"
     """The registration mode: open, invite or closed."""
+    guest_links: bool = True
+    """Whether guests can be let into calls."""
     has_sso: bool = False
     sso_only: bool = False
     """Whether only providers and the CLI can log users in."""

@@ -33,6 +33,7 @@ from hearth.actions.operator.clock_corrections import move_deadlines
 from hearth.actions.operator.copy_cleanup import clean_old_copies
 from hearth.actions.operator.dm_reports import update_report_alert
 from hearth.actions.operator.exports import prune_exports, resume_exports
+from hearth.actions.operator.guest_accounts import end_guest_visits
 from hearth.actions.operator.passkey_accounts import update_passkey_alert
 from hearth.actions.operator.sso_checks import recheck_identities
 from hearth.actions.operator.stamps import watch_protection, watch_stamps
@@ -127,6 +128,8 @@ LOG_JOBS = (
         delay_s=events.POLL_INTERVAL_S),
     Job("temporary-channels", _PARTITIONS, delete_abandoned_channels, HOUR_S,
         wakeup=lambda runtime: runtime.voice.voice_room_saved),
+    Job("guests", _PARTITIONS, end_guest_visits, HOUR_S,
+        wakeup=lambda runtime: runtime.voice.guest_arrived),
     Job("feeds", _PARTITIONS, feeds.check_due_feeds, feeds.POLL_INTERVAL_S,
         wakeup=lambda runtime: runtime.feeds.wakeup),
     Job("search-files", _PARTITIONS, file_text.index_new_files, HOUR_S,

@@ -22,6 +22,7 @@ def build_runtime_settings(config: Config, key: bytes) -> RuntimeSettings:
         identity=build_identity(config.server),
         icon=load_icon(config.server),
         registration=config.registration.mode,
+        guest_links=config.registration.allows_guests,
         has_sso=bool(config.sso),
         sso_only=config.registration.sso_only,
         guild_creators=config.communities.creators,

@@ -14,6 +14,7 @@ EXCEPTIONS = {
     "Its caller commits the member in `begin_memberships`.": """
         actions/guilds/join.py:_commit_join actions/oauth/installs.py:_build_bot_member
         actions/moderation/undo/commit.py:_add_members""",
+    "A guest has a new account, and gets no role.": "actions/users/guests/knocks.py:_create_guest",
     "The member is never stored.": """
         actions/moderation/automod_dry_run.py:_scan_messages
         actions/moderation/view_as.py:view_guild_as core/messages/dms/models.py:as_member""",

@@ -25,7 +25,7 @@ from hearth.core.community.greetings import (
     GuildGreetingObject,
     render_greeting,
 )
-from hearth.core.errors import UNAUTHORIZED, ApiError, invalid_form, missing_permissions
+from hearth.core.errors import invalid_form, missing_permissions
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.events import GuildUpdate
 from hearth.core.guilds.models import Guild
@@ -45,7 +45,13 @@ from hearth.runtime.follow_ups import follow_up
 from hearth.runtime.languages import texts_for
 from hearth.runtime.moderation.dm_gate import can_send_dm
 from hearth.runtime.outbox import Step
-from hearth.runtime.scopes import AuditDraft, ChannelScope, GuildScope, MessageScope
+from hearth.runtime.scopes import (
+    AuditDraft,
+    ChannelScope,
+    GuildScope,
+    MessageScope,
+    SystemGuildScope,
+)
 from hearth.runtime.user_settings import load_user_settings
 
 PATH = "/guilds/{guild_id}/greeting"
@@ -60,15 +66,6 @@ DM_RATES = (Rate(200, per=3600),)
 """DMs flood no reader, but each one stores a conversation for its sender."""
 
 _FIELDS = "greeting_text", "greeting_channel_id", "greeting_sender_id"
-
-
-class SystemGuildScope(GuildScope):
-    """For the server itself, acting in the guild `guild_id`."""
-
-    def authorize(self) -> None:
-        if self.caller.kind != "system":
-            raise ApiError(UNAUTHORIZED)
-        super().authorize()
 
 
 class GreetingDm(Struct):

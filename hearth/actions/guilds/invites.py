@@ -17,6 +17,8 @@ from hearth.core.commits import Entity
 from hearth.core.community.models import APPROVED, MANUAL_APPROVAL_FEATURE, JoinRequest, VanityUrl
 from hearth.core.community.scheduled_events.objects import scheduled_event_object
 from hearth.core.errors import (
+    GUEST_LINK,
+    GUESTS_NOT_ALLOWED,
     MAX_INVITES,
     MISSING_PERMISSIONS,
     NOT_INVITED,
@@ -51,6 +53,7 @@ from hearth.core.patch import FieldChange
 from hearth.core.permissions import P, resolve_permissions
 from hearth.core.rate_limits import Rate
 from hearth.core.users.models import user_json
+from hearth.core.voice.guests import GUEST_LINK_PERMISSIONS, MAX_GUEST_LINK_AGE_S, accepts_knocks
 from hearth.runtime.moderation.paused import is_invite_paused
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import (
@@ -162,7 +165,7 @@ async def create_channel_invite(scope: ChannelScope, body: InviteCreateForm) -> 
     """Create an invite to a channel.
 
     An unused one with equal settings is returned unless `unique` is set. Giving roles needs
-    MANAGE_ROLES.
+    MANAGE_ROLES. A guest link, which has the flag IS_GUEST_INVITE, needs INVITE_GUESTS.
     """
     runtime, guild = scope.runtime, scope.guild
     if scope.channel.type not in INVITABLE_TYPES:
@@ -180,6 +183,8 @@ async def create_channel_invite(scope: ChannelScope, body: InviteCreateForm) -> 
         streamer_id=_resolve_streamer(scope, body),
         **body.values(),
     )
+    if invite.guest:
+        _check_guest_link(scope, invite, body)
     if invite.role_ids:
         if not scope.permissions_in(None) & P.MANAGE_ROLES:
             raise missing_permissions(P.MANAGE_ROLES)
@@ -206,6 +211,19 @@ async def create_channel_invite(scope: ChannelScope, body: InviteCreateForm) -> 
     return await _render_for_member(scope, invite)
 
 
+def _check_guest_link(scope: ChannelScope, invite: Invite, body: InviteCreateForm) -> None:
+    scope.require(GUEST_LINK_PERMISSIONS)
+    if not scope.runtime.settings.guest_links or not accepts_knocks(scope.channel):
+        raise ApiError(GUESTS_NOT_ALLOWED)
+    if not 0 < invite.max_age_s <= MAX_GUEST_LINK_AGE_S:
+        text = "A guest link must expire within 7 days."
+        raise invalid_form((("max_age",), "NUMBER_TYPE_MAX", text))
+    has_targets = body.target_user_ids is not None or body.target_users_file or scope.uploads
+    if invite.role_ids or invite.temporary or invite.streamer_id or has_targets:
+        text = "A guest link can't have roles, targets or a temporary membership."
+        raise invalid_form((("flags",), "GUEST_INVITE_INVALID", text))
+
+
 @operation("GET", "/channels/{channel_id}/invites", needs=P.MANAGE_CHANNELS)
 async def list_channel_invites(scope: ChannelScope) -> list[InviteObject]:
     """Return the invites to a channel with their number of uses."""
@@ -229,13 +247,14 @@ async def list_guild_invites(scope: GuildScope) -> list[InviteObject]:
     return [await _render_for_member(scope, invite, with_metadata=can_manage) for invite in visible]
 
 
-async def _invite_guild_id(runtime: Runtime, params: Params, body: None) -> int | None:
+async def locate_invite(runtime: Runtime, params: Params, body: object) -> int | None:
+    """Return the guild of the invite `code`, if there is one."""
     code = str(params["code"])
     row = await runtime.metadata.invite(code) or await runtime.metadata.vanity_url(code.lower())
     return None if row is None else row.guild_id
 
 
-@operation("GET", "/invites/{code}", runs_on=_invite_guild_id)
+@operation("GET", "/invites/{code}", runs_on=locate_invite)
 async def invite_resolve(scope: PublicScope, code: str, query: InviteQuery) -> InviteObject:
     """Return an invite. No authentication is required.
 
@@ -244,11 +263,13 @@ async def invite_resolve(scope: PublicScope, code: str, query: InviteQuery) -> I
     """
     runtime = scope.runtime
     try:
-        invite, snapshot, _ = await find_invite(runtime, code)
+        invite, snapshot, _ = await find_invite(runtime, code, allow_guest_link=True)
     except ApiError as error:
         if error.error is not UNKNOWN_INVITE or not query.with_accepted:
             raise
         invite, snapshot = await _require_accepted_invite(runtime, scope.caller, code)
+    if invite.guest:  # Its holder learns nothing about members and events.
+        query = InviteQuery()
     counts = snapshot.member_count, snapshot.online_count
     rendered = await _render_invite(
         runtime, invite, snapshot, counts=counts if query.with_counts else None
@@ -379,7 +400,9 @@ async def validate_registration_invite(runtime: Runtime, code: str, *, needed: b
     require_invites_enabled(snapshot, runtime.wall_ms())
 
 
-async def find_invite(runtime: Runtime, code: str) -> tuple[Invite, Snapshot, VanityUrl | None]:
+async def find_invite(
+    runtime: Runtime, code: str, *, allow_guest_link: bool = False
+) -> tuple[Invite, Snapshot, VanityUrl | None]:
     """Return a valid invite with its guild. A vanity URL is returned as an invite too."""
     invite = await runtime.metadata.invite(code)
     resolved = invite or await runtime.metadata.vanity_url(code.lower())
@@ -404,6 +427,8 @@ async def find_invite(runtime: Runtime, code: str) -> tuple[Invite, Snapshot, Va
         or await is_invite_paused(runtime, snapshot, resolved)
     ):
         raise ApiError(UNKNOWN_INVITE)
+    if resolved.guest and not allow_guest_link:
+        raise ApiError(GUEST_LINK)
     return resolved, snapshot, None
 
 
@@ -561,6 +586,7 @@ def _audit_changes(before: Invite | None, after: Invite | None) -> list[FieldCha
         "max_age": invite.max_age_s,
         "temporary": invite.temporary,
         "role_ids": [str(role_id) for role_id in invite.role_ids] or None,
+        "flags": invite.flags if invite.guest else None,
     }
     if after is None:
         return [FieldChange(key, value, None) for key, value in values.items()]

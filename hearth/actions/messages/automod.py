@@ -34,6 +34,7 @@ from hearth.core.moderation.automod.spam import AutomodPost, find_invite_codes
 from hearth.core.moderation.automod.submission import Submission
 from hearth.core.permissions import P
 from hearth.core.text.message_parts import message_parts
+from hearth.core.users.models import User
 from hearth.runtime.scopes import ChannelScope, GuildScope, MessageScope
 from hearth.runtime.state.automod import automod_threads, match_in_thread
 from hearth.util.outside_lock import is_repeat, outside_lock
@@ -285,10 +286,14 @@ async def compile_profile_rules(scope: GuildScope) -> None:
 
 
 async def find_profile_violation(
-    scope: GuildScope, member: Member, rules: Sequence[AutomodRule] | None = None
+    scope: GuildScope,
+    member: Member,
+    rules: Sequence[AutomodRule] | None = None,
+    *,
+    user: User | None = None,
 ) -> Violation | None:
     """Check a member's names against `rules`, which default to the guild's."""
-    user = scope.aggregate.user(member.user_id)
+    user = user or scope.aggregate.user(member.user_id)
     for rule in scope.snapshot.automod_rules.values() if rules is None else rules:
         if not rule.enabled or rule.trigger_type != Trigger.MEMBER_PROFILE:
             continue

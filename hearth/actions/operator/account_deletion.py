@@ -96,7 +96,7 @@ async def delete_my_account(scope: HumanScope, body: PasswordForm) -> None:
     links = await load_grants(scope.runtime, scope.caller.user_id, [Access.FORMER_EMAIL])
     if not all(link.yields_to(held_since_ms) for link in links):
         raise ApiError(ACCOUNT_RECOVERABLE)
-    await _delete_account(scope, keep_one=True, by_operator=False)
+    await delete_account(scope, keep_one=True, by_operator=False)
 
 
 # Operator actions
@@ -175,7 +175,7 @@ async def purge_user(scope: SystemScope, user_id: int) -> None:
 async def erase_user(scope: SystemUserScope) -> None:
     """Delete a user, under the lock of the user's aggregate."""
     keep_one, by_user = (bool(scope.params.get(name)) for name in ("keep_one", "by_user"))
-    await _delete_account(scope, keep_one=keep_one, by_operator=not by_user)
+    await delete_account(scope, keep_one=keep_one, by_operator=not by_user)
 
 
 # Deletion steps
@@ -237,7 +237,7 @@ async def _revoke_paused(runtime: Runtime, user_id: int, *, all_invites: bool) -
 
 
 # On a crash: an outbox entry repeats the step.
-async def _delete_account(scope: Scope, *, keep_one: bool, by_operator: bool) -> None:
+async def delete_account(scope: Scope, *, keep_one: bool, by_operator: bool) -> None:
     """Delete the account of the scope's aggregate in three steps: credentials, memberships, data.
 
     `keep_one` protects the last operator.
@@ -342,7 +342,7 @@ async def _anonymize(runtime: Runtime, aggregate: Aggregate, user_id: int) -> No
     await dispatch(runtime, OPERATIONS["withdraw_claimed"].handler, SYSTEM, {"user_id": user_id})
     await redact(runtime.metadata.redact_user(user_id, purge=False))
     before = runtime.user(user_id)
-    after = User(id=user_id, username=deleted_username(user_id), bot=before.bot)
+    after = User(id=user_id, username=deleted_username(user_id), bot=before.bot, guest=before.guest)
     retained: list[Entity] = [
         Account(user_id=user_id, disabled=DELETED),
         Erasure(user_id=user_id, state=ANONYMIZED),

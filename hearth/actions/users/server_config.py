@@ -21,6 +21,7 @@ class ServerConfigObject(Struct, kw_only=True):
     guild_creators: str = "everyone"
     has_sso: bool = False
     public_url: str | None = None
+    guest_links: bool = False
 
 
 def server_config_object(settings: RuntimeSettings) -> ServerConfigObject:
@@ -34,6 +35,7 @@ def server_config_object(settings: RuntimeSettings) -> ServerConfigObject:
         guild_creators=settings.guild_creators,
         has_sso=settings.has_sso,
         public_url=settings.public_url,
+        guest_links=settings.guest_links,
     )
 
 

@@ -185,6 +185,7 @@ _OFF = Setting(default=False, stricter=min)
 
 SETTINGS = {
     "registration.mode": Setting("invite", _last_of("open", "invite", "closed")),
+    "registration.guests": Setting("auto", _last_of("on", "auto", "off")),
     "communities.creators": Setting("everyone", _last_of("everyone", "operators")),
     "applications.creators": Setting("everyone", _last_of("everyone", "operators", "nobody")),
     "applications.per_person": Setting(10, min),

@@ -20,6 +20,7 @@ import hearth.core.operator.events
 import hearth.core.threads.events
 import hearth.core.users.events
 import hearth.core.voice.events
+import hearth.core.voice.guests
 import hearth.core.webhooks.events
 from hearth.core.events.base import EVENTS
 

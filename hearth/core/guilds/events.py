@@ -12,7 +12,7 @@ from hearth.core.guilds.audit_log_access import (
 from hearth.core.guilds.bans import Ban
 from hearth.core.guilds.channels import Channel, channel_object
 from hearth.core.guilds.invite_access import can_see_invite
-from hearth.core.guilds.invites import HAS_TARGET_USERS, STREAM_TARGET, Invite
+from hearth.core.guilds.invites import STREAM_TARGET, Invite
 from hearth.core.guilds.members import Member, member_object
 from hearth.core.guilds.models import Snapshot, guild_object
 from hearth.core.guilds.roles import Role, role_object
@@ -254,7 +254,7 @@ class InviteCreate(Event):
             "temporary": invite.temporary,
             "uses": invite.uses,
             "type": 0,
-            "flags": HAS_TARGET_USERS if invite.targeted else 0,
+            "flags": invite.flags,
             "role_ids": [str(role_id) for role_id in invite.role_ids],
             "expires_at": None if invite.expires_at_ms is None else timestamp(invite.expires_at_ms),
         }

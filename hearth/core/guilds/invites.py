@@ -42,6 +42,13 @@ class Invite(Struct, frozen=True, gc=False, kw_only=True):
     """The member whose stream the invite leads to."""
     targeted: bool = False
     """Whether only the users of its `InviteTargets` can use the invite."""
+    guest: bool = False
+    """Whether this is a guest link, with which visitors can only knock."""
+
+    @property
+    def flags(self) -> int:
+        """The flags that clients see."""
+        return (HAS_TARGET_USERS if self.targeted else 0) | (GUEST_INVITE if self.guest else 0)
 
     @property
     def expires_at_ms(self) -> int | None:
@@ -170,7 +177,7 @@ def invite_object(
         channel=None
         if channel is None
         else InviteChannelObject(id=str(channel.id), type=channel.type, name=channel.name),
-        flags=HAS_TARGET_USERS if invite.targeted else 0,
+        flags=invite.flags,
         expires_at=None if expires is None else timestamp(expires),
         inviter=UNSET if inviter is None else user_json(inviter),
     )
@@ -227,6 +234,7 @@ class InviteCreateForm(Form, kw_only=True):
             "max_uses": self.max_uses or 0,
             "temporary": bool(self.temporary),
             "role_ids": self.roles(),
+            "guest": bool((self.flags or 0) & GUEST_INVITE),
         }
 
 

@@ -9,6 +9,7 @@ from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Snapshot
 from hearth.core.permissions import P, is_read_only, resolve_permissions
 from hearth.core.users.models import Application
+from hearth.core.voice.guests import GUEST_LINK_PERMISSIONS, accepts_knocks
 from hearth.core.webhooks.models import Webhook
 from hearth.runtime.runtime import Runtime
 
@@ -64,8 +65,20 @@ async def is_invite_paused(runtime: Runtime, snapshot: Snapshot, invite: Invite)
         runtime.settings.public_archive and public_channel(snapshot, channel)
     ):
         return True
+    if invite.guest and not _admits_guests(runtime, snapshot, invite):
+        return True
     needs = P.CREATE_INSTANT_INVITE
     return await is_paused(runtime, snapshot, invite.inviter_id, needs, invite.channel_id)
+
+
+def _admits_guests(runtime: Runtime, snapshot: Snapshot, link: Invite) -> bool:
+    """Return whether a guest link's creator could still create it."""
+    channel = snapshot.channels.get(link.channel_id)
+    creator = snapshot.members.get(link.inviter_id or 0)
+    if not runtime.settings.guest_links or creator is None or channel is None:
+        return False
+    permissions = resolve_permissions(snapshot, creator, channel, runtime.wall_ms())
+    return accepts_knocks(channel) and not GUEST_LINK_PERMISSIONS & ~permissions
 
 
 def has_lost_webhook(

@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 
 from hearth.core.voice.departures import DepartureLog
+from hearth.core.voice.guests import Knock
 from hearth.core.voice.models import VoiceState
 from hearth.core.voice.placement import VoiceNodeRegistry
 from hearth.core.voice.ports import IceServer, MediaHealth, MediaRoute
@@ -30,6 +31,11 @@ class VoiceServices:
         """The call statuses of users that this process leads."""
         self.departures = DepartureLog()
         self.voice_room_saved = asyncio.Event()
+        self.knocks: dict[int, dict[str, Knock]] = {}
+        """The knocks at each guild that this process leads, by ID."""
+        self.guests_seen_at: dict[int, float] = {}
+        """When each guest was last in their call together with a host."""
+        self.guest_arrived = asyncio.Event()
 
     def end_unadopted(self, aggregate_id: int, matches: Callable[[VoiceState], bool]) -> None:
         """End matching voice states of the previous leader that have yet to arrive here."""

@@ -41,6 +41,7 @@ from hearth.store.metadata.queries.email import (
 from hearth.store.metadata.queries.emojis import EMOJI_IMAGES, EMOJIS
 from hearth.store.metadata.queries.erasure import ERASURE_TABLES
 from hearth.store.metadata.queries.exports import GUILD_EXPORTS, HARVESTS
+from hearth.store.metadata.queries.guests import GUEST_VISITS
 from hearth.store.metadata.queries.guilds import GUILDS
 from hearth.store.metadata.queries.imports import IMPORT_TABLES
 from hearth.store.metadata.queries.interactions import EPHEMERAL_MESSAGES, INTERACTIONS
@@ -165,6 +166,7 @@ TABLES: tuple[Table[Any], ...] = (
     *AUTHOR_TABLES,
     *BRIDGE_TABLES,
     INVITES,
+    GUEST_VISITS,
     *WELCOME_TABLES,
     AUTHORIZATIONS,
     AUTHORIZATION_CODES,

@@ -38,6 +38,7 @@ from hearth.store.metadata.queries.email import EmailQueries
 from hearth.store.metadata.queries.emojis import EmojiQueries
 from hearth.store.metadata.queries.erasure import ErasureQueries
 from hearth.store.metadata.queries.exports import ExportQueries
+from hearth.store.metadata.queries.guests import GuestQueries
 from hearth.store.metadata.queries.guilds import GuildQueries
 from hearth.store.metadata.queries.imports import ImportQueries
 from hearth.store.metadata.queries.interactions import InteractionQueries
@@ -136,6 +137,7 @@ class SqlMetadataStore(
     ErasureQueries,
     MoveQueries,
     ExportQueries,
+    GuestQueries,
     GuildQueries,
     ImportQueries,
     BridgeQueries,

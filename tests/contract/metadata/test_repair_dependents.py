@@ -37,7 +37,8 @@ NEEDS_NO_LOCK = {
         bridge_consents archive_consents""",
     "It only restricts or deletes.": """
         bans departures ban_sweeps author_sweeps deleted_channels retention_rules erasures
-        erased_messages message_locations used_challenges settings member_flags deleted_guilds""",
+        erased_messages message_locations used_challenges settings member_flags deleted_guilds
+        guest_visits""",
     "It is an image, which only those can find who know its URL.": """
         assets emoji_images application_emojis""",
     "It is a record that grants nothing.": """

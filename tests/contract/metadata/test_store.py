@@ -274,6 +274,7 @@ async def test_deleting_a_guild_deletes_its_records(populated: SqlMetadataStore)
         "security_events", "former_addresses",
         "authorizations", "authorization_codes", "access_tokens", "signing_keys",
         "devices", "device_uses", "visits", "imports", "objections", "erasures", "scheduled_logins",
+        "guest_visits",
         "voice_remotes", "outbox", "stream_positions", "erased_messages", "receipts",
     }  # fmt: skip
 

@@ -61,6 +61,7 @@ from hearth.core.users.settings import (
     PinAck,
     UserSetting,
 )
+from hearth.core.voice.guests import GuestVisit
 from hearth.core.voice.remotes import VoiceRemote
 from hearth.core.webhooks.feeds.models import Feed
 from hearth.core.webhooks.models import Webhook, WebhookUse
@@ -521,6 +522,7 @@ invite = Invite(
     role_ids=(ROLE,),
     streamer_id=ANN,
     targeted=True,
+    guest=True,
 )
 guild_export = GuildExport(
     guild_id=GUILD,
@@ -686,6 +688,7 @@ former_address = FormerAddress(
     verified_at_ms=12,
     session_id=975,
 )
+guest_visit = GuestVisit(user_id=ANN, guild_id=GUILD, knock_id="0f3a", address=b"\x05\xfc")
 voice_remote = VoiceRemote(
     id=997,
     user_id=ANN,
@@ -735,6 +738,7 @@ ENTITIES: list[Struct] = [
     device_use,
     device,
     voice_remote,
+    guest_visit,
     login_code,
     security_event,
     former_address,
@@ -920,6 +924,7 @@ async def stored_entities(directory: SqlMetadataStore) -> list[Struct]:
     found += await directory.list_access_tokens(ANN, application.id)
     found += await directory.list_integrations(application.id)
     found += await directory.voice_remotes(ANN)
+    found += await directory.list_guest_visits()
     found += await directory.list_login_codes(13)
     found += await directory.security_events(ANN, 1000, 10)
     found += await directory.former_addresses(ANN)

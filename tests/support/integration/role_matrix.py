@@ -614,6 +614,16 @@ async def a_voice(app: RoleMatrixEnv) -> dict[str, Any]:
     return {"channel_id": await app.channel(type=2)}
 
 
+async def a_guest_link(app: RoleMatrixEnv) -> dict[str, Any]:
+    link = await app.do("POST", f"/channels/{await app.channel(type=2)}/invites", flags=1)
+    return {"code": link["code"]}
+
+
+async def a_knock(app: RoleMatrixEnv) -> dict[str, Any]:
+    return await a_voice(app) | {"knock": "0"}
+
+
+KNOCK = {"key": "k" * 22, "name": "Gus"}
 SERIES = {
     "name": "Talk",
     "entity_type": 3,
@@ -1228,6 +1238,15 @@ REST: dict[str, Row] = {
         a_voice,
     ),
     "update_temporary_channel": Row(in_channel(50024), P.CONNECT, {}, a_voice),
+    "knock": Row(dict.fromkeys(ROLES, 200), body=KNOCK, prepare=a_guest_link),
+    "withdraw_knock": Row(dict.fromkeys(ROLES, 204), body=KNOCK, prepare=a_guest_link),
+    # Nobody is in the call.
+    "admit_guest": Row(in_channel(50013), prepare=a_knock),
+    "deny_knock": Row(in_channel(50013), prepare=a_knock),
+    "remove_guest": Row(in_guild(204, 204), prepare=a_member),
+    "stay_as_member": Row(
+        people(50002), body={"username": "gus", "password": PASSWORD, "invite": "none"}
+    ),
     "get_call": Row(in_channel(50024, 50024), prepare=a_channel),
     "update_call": Row(in_channel(50024, 50024), body={}, prepare=a_channel),
     "ring_call": Row(in_channel(50024, 50024), body={}, prepare=a_channel),

@@ -25,7 +25,7 @@ TABLES_FROM_THE_BACKUP = {
         token_uses device_uses scheduled_logins assets interactions ephemeral_messages
         onboarding_answers kept_members kept_blobs kept_titles kept_messages webhook_uses
         thread_counts emoji_images upload_parts report_authors report_files vanity_addresses copies
-        crossposts open_polls message_locations pages page_versions
+        crossposts open_polls message_locations pages page_versions guest_visits
     """,
     "it grants and reveals nothing": """
         read_states pin_acks dismissed_mentions saved_messages notification_decisions digests

@@ -117,7 +117,7 @@ async def create_personal_link(scope: GuildScope, author: ImportedAuthor) -> str
         == (LINK_INVITE_TTL_S, scope.caller.user_id or None)
         and invite.channel_id == first_open_channel(scope.snapshot)
         and runtime.wall_ms() - invite.created_at_ms < DAY_MS
-        and not (invite.max_uses or invite.temporary or invite.role_ids or invite.targeted)
+        and not (invite.max_uses or invite.temporary or invite.role_ids or invite.flags)
     )
     form = InviteCreateForm(max_age=LINK_INVITE_TTL_S, unique=True)
     code = next(recent, None) or await _create_invite(scope, form)

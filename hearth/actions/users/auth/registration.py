@@ -63,7 +63,7 @@ from hearth.runtime.dispatch import dispatch
 from hearth.runtime.follow_ups import follow_up
 from hearth.runtime.languages import accept_language
 from hearth.runtime.runtime import Runtime
-from hearth.runtime.scopes import PublicScope
+from hearth.runtime.scopes import PublicScope, Scope
 
 MAX_NAME_INPUT_LENGTH = 64
 """Longer input is truncated. A valid name has at most 32 characters."""
@@ -105,7 +105,7 @@ async def register(scope: PublicScope, body: RegisterForm) -> NewAccountObject:
 
 
 async def admit_signup(
-    scope: PublicScope,
+    scope: Scope,
     body: RegisterForm | PasskeySignupStart | PasskeyRegister,
     action: str = "register",
 ) -> tuple[OneTimeLink | None, bool]:
@@ -202,18 +202,19 @@ async def new_user(
 
 
 async def complete_registration(
-    scope: PublicScope,
+    scope: Scope,
     user: User,
     store_only: Sequence[Entity],
     body: RegisterForm | PasskeyRegister | SsoRegister,
     claim: OneTimeLink | None,
     *,
     is_local: bool,
+    delete: Sequence[Entity] = (),
 ) -> NewAccountObject:
     """Save a new account, use its invite and claim link, and return its first token."""
     runtime = scope.runtime
     entities: list[Entity] = [user, *store_only]
-    invite, used = body.invite or None, [] if claim is None else [claim]
+    invite, used = body.invite or None, [*delete] if claim is None else [*delete, claim]
     if claim is not None:
         entities.append(Account(user_id=user.id, operator=True, claim=claim.hash))
         entities.append(_claim_entry(runtime, user.id, claim.user_id))
@@ -258,13 +259,15 @@ async def register_member(scope: InviteeScope, code: str, body: NewAccountRows) 
     user = rows.save[0]
     assert isinstance(user, User)
     runtime.users.add([user])
+    if runtime.user(user.id).guest:  # Their own leader's broadcast is still on its way.
+        await runtime.users.refresh([user.id])
     try:
         await join_with_invite(scope, code, rows.save, rows.delete)
     except ConflictError as error:
         raise await _conflict_error(runtime, user, rows.delete) from error
 
 
-async def throttle_by_ip(scope: PublicScope, action: str = "register") -> None:
+async def throttle_by_ip(scope: Scope, action: str = "register") -> None:
     """Reject an address that creates too many accounts, or tries too many links or names."""
     runtime, address = scope.runtime, request_info(scope, "address")
     if not address:
@@ -294,7 +297,7 @@ async def _username_conflict(runtime: Runtime, name: str, except_id: int = 0) ->
 
 
 async def save_account(
-    runtime: Runtime, entities: list[Entity], delete: Sequence[OneTimeLink] = ()
+    runtime: Runtime, entities: list[Entity], delete: Sequence[Entity] = ()
 ) -> None:
     """Save a new account. If two requests use one name or link, one of them is rejected."""
     user = entities[0]

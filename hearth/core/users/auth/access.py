@@ -50,7 +50,7 @@ class Access(Enum):
     APPLICATION_URL = "Redirect and install URLs"
     WEBHOOK = "Webhooks"
     WEBHOOK_URL = "The user's webhook URLs in a community, once viewed"
-    INVITE = "Invites"
+    INVITE = "Invites and guest links"
     INSTALLED_BOT = "Bots that the user added to communities"
     SIGNED_URL = "File URLs and unsubscribe links"
 

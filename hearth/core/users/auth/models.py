@@ -129,6 +129,14 @@ class RegisterForm(Struct, kw_only=True):
     guild_creators: GuildCreators | UnsetType = UNSET
 
 
+class StayForm(Struct, kw_only=True):
+    """Request body for stay_as_member. The fields are those of `RegisterForm`."""
+
+    username: str
+    password: str
+    invite: Annotated[str, Meta(min_length=1, max_length=64)]
+
+
 class ProviderObject(Struct, gc=False, kw_only=True):
     """A provider of single sign-on, and the registration mode for its users."""
 

@@ -122,7 +122,8 @@ class AccountQueries(BaseQueries):
     async def oldest_account_id(self) -> int | None:
         """Return the ID of the first person who has signed up here."""
         return await self._value(
-            "SELECT id FROM users WHERE imported_in IS NULL AND bot = 0 ORDER BY id LIMIT 1"
+            "SELECT id FROM users WHERE imported_in IS NULL AND bot = 0 AND guest = 0"
+            " ORDER BY id LIMIT 1"
         )
 
     async def user_by_skeleton(self, skeleton: str) -> User | None:

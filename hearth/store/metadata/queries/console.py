@@ -61,7 +61,7 @@ class ConsoleQueries(BaseQueries):
             condition, values = "u.id = ?", [search.id]
         source = (
             f"FROM users u LEFT JOIN accounts a ON a.user_id = u.id WHERE {condition} AND u.id < ?"
-            f" AND u.bot = {search.bots:d} AND u.imported_in IS NULL"
+            f" AND u.bot = {search.bots:d} AND u.imported_in IS NULL AND u.guest = 0"
             f" AND {_ACCOUNT_FILTERS[search.only]} ORDER BY u.id DESC LIMIT ?"
         )
         parameters = (*values, search.before, limit)

@@ -91,7 +91,7 @@ class LoginMethodQueries(BaseQueries):
     async def unlinked_user_ids(self, issuers: Sequence[str], limit: int) -> list[int]:
         """Return users with a session but no link to these issuers, except bots and operators."""
         source = (
-            "FROM users u WHERE bot = 0 AND id IN (SELECT user_id FROM tokens)"  # noqa: S608
+            "FROM users u WHERE bot = 0 AND guest = 0 AND id IN (SELECT user_id FROM tokens)"  # noqa: S608
             " AND NOT EXISTS (SELECT 1 FROM accounts a WHERE user_id = u.id AND a.operator = 1)"
             " AND NOT EXISTS (SELECT 1 FROM identities WHERE user_id = u.id"
             f" AND issuer IN ({', '.join('?' * len(issuers))})) ORDER BY id LIMIT ?"

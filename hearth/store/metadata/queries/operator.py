@@ -19,12 +19,12 @@ STATISTICS = Table(StatisticsSample, "figures", ["step_s", "slot"])
 _TOTALS = ", ".join(
     f"(SELECT {what})"
     for what in (
-        "count(*) FROM users WHERE bot = 0 AND imported_in IS NULL",
+        "count(*) FROM users WHERE bot = 0 AND guest = 0 AND imported_in IS NULL",
         "count(*) FROM users WHERE bot = 1 AND imported_in IS NULL",
         f"count(*) FROM guilds WHERE {is_live_sql('id')}",
         "count(*) FROM channels WHERE type NOT BETWEEN 10 AND 12"
         f" AND NOT {IS_DELETED} AND {IN_LIVE_GUILD}",
-        f"count(*) FROM members WHERE {IN_LIVE_GUILD}",
+        f"count(*) FROM members WHERE guest_channel_id IS NULL AND {IN_LIVE_GUILD}",
         f"count(*) FROM invites WHERE {IN_LIVE_GUILD}",
         f"count(*) FROM bans WHERE {IN_LIVE_GUILD}",
         "count(*) FROM attachments",
@@ -64,7 +64,8 @@ class OperatorQueries(BaseQueries):
         columns = ["u.id", "u.username", "coalesce(a.disabled, 0)"]
         source = (
             "FROM users u LEFT JOIN accounts a ON a.user_id = u.id"
-            f" WHERE u.id > ? AND u.bot = {bots:d} AND u.imported_in IS NULL ORDER BY u.id LIMIT ?"
+            f" WHERE u.id > ? AND u.bot = {bots:d} AND u.imported_in IS NULL"
+            " AND u.guest = 0 ORDER BY u.id LIMIT ?"
         )
         rows = await self._database.read(lambda c: c.bulk(columns, source, (after, limit)))
         return [AccountListRow(id, name, bots, disabled) for id, name, disabled in rows]

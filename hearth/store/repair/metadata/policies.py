@@ -107,6 +107,7 @@ POLICIES = {
     "devices": Policy("push devices"),
     "device_uses": _bookkeeping("push delivery times"),
     "voice_remotes": Policy("voice remotes"),
+    "guest_visits": _transient("visits of guests"),
     "erasures": _bookkeeping("records of deleted accounts"),
     "visits": _bookkeeping("dates of last visits"),
     # Users' own data

@@ -74,6 +74,7 @@ export const audit = texts("audit", {
   },
   deeds: {
     admitted: "{by} admitted {name} from the raid queue",
+    guestAdmitted: "{by} let {name} into a call as a guest",
     approved: "{by} approved {name}'s join request",
     rejected: "{by} rejected {name}'s join request",
     onboarding: "{by} updated onboarding",

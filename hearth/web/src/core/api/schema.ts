@@ -342,7 +342,7 @@ export type EmojiPatch = { name?: string; roles?: Array<string | number | null> 
 
 export type EntityMetadata = { location?: string | null };
 
-export type Error = { message: string; code: 0 | 10002 | 10003 | 10004 | 10005 | 10006 | 10007 | 10008 | 10009 | 10011 | 10013 | 10014 | 10015 | 10026 | 10029 | 10031 | 10057 | 10060 | 10061 | 10062 | 10063 | 10065 | 10066 | 10067 | 10070 | 10097 | 10129 | 20001 | 20002 | 20013 | 20016 | 20024 | 30001 | 30002 | 30003 | 30004 | 30005 | 30007 | 30008 | 30010 | 30013 | 30016 | 30018 | 30019 | 30031 | 30032 | 30033 | 30034 | 30038 | 30039 | 30045 | 30047 | 30058 | 30060 | 40005 | 40006 | 40007 | 40011 | 40032 | 40033 | 40060 | 40061 | 40067 | 40069 | 50001 | 50002 | 50003 | 50004 | 50005 | 50006 | 50007 | 50008 | 50009 | 50013 | 50014 | 50020 | 50021 | 50024 | 50025 | 50026 | 50027 | 50028 | 50033 | 50034 | 50035 | 50041 | 50045 | 50055 | 50068 | 50074 | 50081 | 50083 | 50109 | 50142 | 50159 | 50160 | 50161 | 50162 | 50167 | 50168 | 50173 | 60001 | 60002 | 60003 | 60008 | 60011 | 80000 | 80002 | 80003 | 80004 | 80006 | 80007 | 90001 | 110000 | 130000 | 150006 | 160002 | 160004 | 160005 | 160006 | 160011 | 160014 | 180000 | 200000 | 200001 | 220001 | 220002 | 220003 | 350000 | 500000 | 520001 | 520003 | 520006 | 990001 | 990002 | 990003 | 990004 | 990005 | 990020 | 990021 | 990022 | 990050 | 990051 | 990052 | 990053 | 990101 | 990102 | 990201 | 990202 | 990203 | 990204 | 990205 | 990206 | 990207 | 990208 | 990401 | 990402 | 990403 | 990404 | 990601 | 990651 | 990652 | 990731 | 990732 | 990751 | 990752 | 990753 | 990901; errors?: FormErrors };
+export type Error = { message: string; code: 0 | 10002 | 10003 | 10004 | 10005 | 10006 | 10007 | 10008 | 10009 | 10011 | 10013 | 10014 | 10015 | 10026 | 10029 | 10031 | 10057 | 10060 | 10061 | 10062 | 10063 | 10065 | 10066 | 10067 | 10070 | 10097 | 10129 | 20001 | 20002 | 20013 | 20016 | 20024 | 30001 | 30002 | 30003 | 30004 | 30005 | 30007 | 30008 | 30010 | 30013 | 30016 | 30018 | 30019 | 30031 | 30032 | 30033 | 30034 | 30038 | 30039 | 30045 | 30047 | 30058 | 30060 | 40005 | 40006 | 40007 | 40011 | 40032 | 40033 | 40060 | 40061 | 40067 | 40069 | 50001 | 50002 | 50003 | 50004 | 50005 | 50006 | 50007 | 50008 | 50009 | 50013 | 50014 | 50020 | 50021 | 50024 | 50025 | 50026 | 50027 | 50028 | 50033 | 50034 | 50035 | 50041 | 50045 | 50055 | 50068 | 50074 | 50081 | 50083 | 50109 | 50142 | 50159 | 50160 | 50161 | 50162 | 50167 | 50168 | 50173 | 60001 | 60002 | 60003 | 60008 | 60011 | 80000 | 80002 | 80003 | 80004 | 80006 | 80007 | 90001 | 110000 | 130000 | 150006 | 160002 | 160004 | 160005 | 160006 | 160011 | 160014 | 180000 | 200000 | 200001 | 220001 | 220002 | 220003 | 350000 | 500000 | 520001 | 520003 | 520006 | 990001 | 990002 | 990003 | 990004 | 990005 | 990020 | 990021 | 990022 | 990050 | 990051 | 990052 | 990053 | 990101 | 990102 | 990201 | 990202 | 990203 | 990204 | 990205 | 990206 | 990207 | 990208 | 990401 | 990402 | 990403 | 990404 | 990601 | 990651 | 990652 | 990731 | 990732 | 990751 | 990752 | 990753 | 990801 | 990802 | 990803 | 990804 | 990805 | 990901; errors?: FormErrors };
 
 export type EventCreate = { description?: string | null; image?: string | null; scheduled_end_time?: string | null; privacy_level?: 2; channel_id?: string | number | null; entity_metadata?: EntityMetadata | null; recurrence_rule?: RecurrenceForm | null; name: string; scheduled_start_time: string; entity_type: 1 | 2 | 3 };
 
@@ -556,6 +556,12 @@ export type KeyObject = { kid: string; n: string; e: string; kty: string; use: s
 
 export type KeysObject = { keys: Array<KeyObject> };
 
+export type KnockForm = { key: string; name: string };
+
+export type KnockKey = { key: string };
+
+export type KnockStatusObject = { state: "waiting" | "admitted" | "denied" | "ended"; has_host: boolean; token?: string; guild_id?: string; channel_id?: string };
+
 export type LabelComponent = { id?: number | null; label: string; component: TextInput | StringSelect | UserSelect | RoleSelect | MentionableSelect | ChannelSelect | FileUpload | RadioGroup | CheckboxGroup | Checkbox | ColorPicker; description?: string | null; type: 18 };
 
 export type LastReplyObject = { id: string; author_id: string };
@@ -702,7 +708,7 @@ export type MyUserPatch = { username?: string; global_name?: string | null; bio?
 
 export type NewAccountObject = { token: string; show_verification_form: boolean };
 
-export type NotReady = { message: string; code: 0 | 10002 | 10003 | 10004 | 10005 | 10006 | 10007 | 10008 | 10009 | 10011 | 10013 | 10014 | 10015 | 10026 | 10029 | 10031 | 10057 | 10060 | 10061 | 10062 | 10063 | 10065 | 10066 | 10067 | 10070 | 10097 | 10129 | 20001 | 20002 | 20013 | 20016 | 20024 | 30001 | 30002 | 30003 | 30004 | 30005 | 30007 | 30008 | 30010 | 30013 | 30016 | 30018 | 30019 | 30031 | 30032 | 30033 | 30034 | 30038 | 30039 | 30045 | 30047 | 30058 | 30060 | 40005 | 40006 | 40007 | 40011 | 40032 | 40033 | 40060 | 40061 | 40067 | 40069 | 50001 | 50002 | 50003 | 50004 | 50005 | 50006 | 50007 | 50008 | 50009 | 50013 | 50014 | 50020 | 50021 | 50024 | 50025 | 50026 | 50027 | 50028 | 50033 | 50034 | 50035 | 50041 | 50045 | 50055 | 50068 | 50074 | 50081 | 50083 | 50109 | 50142 | 50159 | 50160 | 50161 | 50162 | 50167 | 50168 | 50173 | 60001 | 60002 | 60003 | 60008 | 60011 | 80000 | 80002 | 80003 | 80004 | 80006 | 80007 | 90001 | 110000 | 130000 | 150006 | 160002 | 160004 | 160005 | 160006 | 160011 | 160014 | 180000 | 200000 | 200001 | 220001 | 220002 | 220003 | 350000 | 500000 | 520001 | 520003 | 520006 | 990001 | 990002 | 990003 | 990004 | 990005 | 990020 | 990021 | 990022 | 990050 | 990051 | 990052 | 990053 | 990101 | 990102 | 990201 | 990202 | 990203 | 990204 | 990205 | 990206 | 990207 | 990208 | 990401 | 990402 | 990403 | 990404 | 990601 | 990651 | 990652 | 990731 | 990732 | 990751 | 990752 | 990753 | 990901; documents_indexed: number; retry_after: number };
+export type NotReady = { message: string; code: 0 | 10002 | 10003 | 10004 | 10005 | 10006 | 10007 | 10008 | 10009 | 10011 | 10013 | 10014 | 10015 | 10026 | 10029 | 10031 | 10057 | 10060 | 10061 | 10062 | 10063 | 10065 | 10066 | 10067 | 10070 | 10097 | 10129 | 20001 | 20002 | 20013 | 20016 | 20024 | 30001 | 30002 | 30003 | 30004 | 30005 | 30007 | 30008 | 30010 | 30013 | 30016 | 30018 | 30019 | 30031 | 30032 | 30033 | 30034 | 30038 | 30039 | 30045 | 30047 | 30058 | 30060 | 40005 | 40006 | 40007 | 40011 | 40032 | 40033 | 40060 | 40061 | 40067 | 40069 | 50001 | 50002 | 50003 | 50004 | 50005 | 50006 | 50007 | 50008 | 50009 | 50013 | 50014 | 50020 | 50021 | 50024 | 50025 | 50026 | 50027 | 50028 | 50033 | 50034 | 50035 | 50041 | 50045 | 50055 | 50068 | 50074 | 50081 | 50083 | 50109 | 50142 | 50159 | 50160 | 50161 | 50162 | 50167 | 50168 | 50173 | 60001 | 60002 | 60003 | 60008 | 60011 | 80000 | 80002 | 80003 | 80004 | 80006 | 80007 | 90001 | 110000 | 130000 | 150006 | 160002 | 160004 | 160005 | 160006 | 160011 | 160014 | 180000 | 200000 | 200001 | 220001 | 220002 | 220003 | 350000 | 500000 | 520001 | 520003 | 520006 | 990001 | 990002 | 990003 | 990004 | 990005 | 990020 | 990021 | 990022 | 990050 | 990051 | 990052 | 990053 | 990101 | 990102 | 990201 | 990202 | 990203 | 990204 | 990205 | 990206 | 990207 | 990208 | 990401 | 990402 | 990403 | 990404 | 990601 | 990651 | 990652 | 990731 | 990732 | 990751 | 990752 | 990753 | 990801 | 990802 | 990803 | 990804 | 990805 | 990901; documents_indexed: number; retry_after: number };
 
 export type NoteCreate = { content: string };
 
@@ -1044,7 +1050,7 @@ export type SendError = { code: number; message: string };
 
 export type Separator = { id?: number | null; spacing?: 1 | 2 | null; divider?: boolean | null; type: 14 };
 
-export type ServerConfigObject = { gif_provider: string | null; direct_gifs: DirectGifsObject | null; limits: ContentLimits; identity: ServerIdentity; public_archive: boolean; guild_creators: string; has_sso: boolean; public_url: string | null };
+export type ServerConfigObject = { gif_provider: string | null; direct_gifs: DirectGifsObject | null; limits: ContentLimits; identity: ServerIdentity; public_archive: boolean; guild_creators: string; has_sso: boolean; public_url: string | null; guest_links: boolean };
 
 export type ServerIdentity = { name: string; icon: string | null; privacy_url: string | null; terms_url: string | null; legal_notice_url: string | null };
 
@@ -1113,6 +1119,8 @@ export type StageCreate = { topic: string; channel_id: string | number; privacy_
 export type StageInstanceObject = { id: string; guild_id: string; channel_id: string; topic: string; privacy_level: number; discoverable_disabled: boolean; guild_scheduled_event_id: string | null };
 
 export type StagePatch = { topic?: string; privacy_level?: 1 | 2 };
+
+export type StayForm = { username: string; password: string; invite: string };
 
 export type StickerCreate = { name: string; tags: string; description?: string | null };
 
@@ -1274,7 +1282,7 @@ export type VoiceStatusPut = { status?: string | null };
 
 export type VotersObject = { users: Array<UserObject> };
 
-export type Wait = { message: string; code: 0 | 10002 | 10003 | 10004 | 10005 | 10006 | 10007 | 10008 | 10009 | 10011 | 10013 | 10014 | 10015 | 10026 | 10029 | 10031 | 10057 | 10060 | 10061 | 10062 | 10063 | 10065 | 10066 | 10067 | 10070 | 10097 | 10129 | 20001 | 20002 | 20013 | 20016 | 20024 | 30001 | 30002 | 30003 | 30004 | 30005 | 30007 | 30008 | 30010 | 30013 | 30016 | 30018 | 30019 | 30031 | 30032 | 30033 | 30034 | 30038 | 30039 | 30045 | 30047 | 30058 | 30060 | 40005 | 40006 | 40007 | 40011 | 40032 | 40033 | 40060 | 40061 | 40067 | 40069 | 50001 | 50002 | 50003 | 50004 | 50005 | 50006 | 50007 | 50008 | 50009 | 50013 | 50014 | 50020 | 50021 | 50024 | 50025 | 50026 | 50027 | 50028 | 50033 | 50034 | 50035 | 50041 | 50045 | 50055 | 50068 | 50074 | 50081 | 50083 | 50109 | 50142 | 50159 | 50160 | 50161 | 50162 | 50167 | 50168 | 50173 | 60001 | 60002 | 60003 | 60008 | 60011 | 80000 | 80002 | 80003 | 80004 | 80006 | 80007 | 90001 | 110000 | 130000 | 150006 | 160002 | 160004 | 160005 | 160006 | 160011 | 160014 | 180000 | 200000 | 200001 | 220001 | 220002 | 220003 | 350000 | 500000 | 520001 | 520003 | 520006 | 990001 | 990002 | 990003 | 990004 | 990005 | 990020 | 990021 | 990022 | 990050 | 990051 | 990052 | 990053 | 990101 | 990102 | 990201 | 990202 | 990203 | 990204 | 990205 | 990206 | 990207 | 990208 | 990401 | 990402 | 990403 | 990404 | 990601 | 990651 | 990652 | 990731 | 990732 | 990751 | 990752 | 990753 | 990901; retry_after: number; global: boolean };
+export type Wait = { message: string; code: 0 | 10002 | 10003 | 10004 | 10005 | 10006 | 10007 | 10008 | 10009 | 10011 | 10013 | 10014 | 10015 | 10026 | 10029 | 10031 | 10057 | 10060 | 10061 | 10062 | 10063 | 10065 | 10066 | 10067 | 10070 | 10097 | 10129 | 20001 | 20002 | 20013 | 20016 | 20024 | 30001 | 30002 | 30003 | 30004 | 30005 | 30007 | 30008 | 30010 | 30013 | 30016 | 30018 | 30019 | 30031 | 30032 | 30033 | 30034 | 30038 | 30039 | 30045 | 30047 | 30058 | 30060 | 40005 | 40006 | 40007 | 40011 | 40032 | 40033 | 40060 | 40061 | 40067 | 40069 | 50001 | 50002 | 50003 | 50004 | 50005 | 50006 | 50007 | 50008 | 50009 | 50013 | 50014 | 50020 | 50021 | 50024 | 50025 | 50026 | 50027 | 50028 | 50033 | 50034 | 50035 | 50041 | 50045 | 50055 | 50068 | 50074 | 50081 | 50083 | 50109 | 50142 | 50159 | 50160 | 50161 | 50162 | 50167 | 50168 | 50173 | 60001 | 60002 | 60003 | 60008 | 60011 | 80000 | 80002 | 80003 | 80004 | 80006 | 80007 | 90001 | 110000 | 130000 | 150006 | 160002 | 160004 | 160005 | 160006 | 160011 | 160014 | 180000 | 200000 | 200001 | 220001 | 220002 | 220003 | 350000 | 500000 | 520001 | 520003 | 520006 | 990001 | 990002 | 990003 | 990004 | 990005 | 990020 | 990021 | 990022 | 990050 | 990051 | 990052 | 990053 | 990101 | 990102 | 990201 | 990202 | 990203 | 990204 | 990205 | 990206 | 990207 | 990208 | 990401 | 990402 | 990403 | 990404 | 990601 | 990651 | 990652 | 990731 | 990732 | 990751 | 990752 | 990753 | 990801 | 990802 | 990803 | 990804 | 990805 | 990901; retry_after: number; global: boolean };
 
 export type WebhookCleanup = { seconds: number };
 
@@ -1331,6 +1339,7 @@ export type EventName =
   | "CHANNEL_RECIPIENT_REMOVE"
   | "CHANNEL_UPDATE"
   | "CLAIM_REQUESTS_UPDATE"
+  | "GUEST_KNOCKS_UPDATE"
   | "GUILD_APPLICATION_COMMAND_INDEX_UPDATE"
   | "GUILD_AUDIT_LOG_ENTRY_CREATE"
   | "GUILD_BAN_ADD"
@@ -1438,6 +1447,7 @@ export const BANNED = 40007;
 export const BODY_TOO_LARGE = 40005;
 export const BOTS_ASK_NOBODY = 80002;
 export const BOTS_ONLY = 20002;
+export const CALL_FULL = 990805;
 export const CANNOT_DELETE_CHANNEL = 50074;
 export const CANNOT_MESSAGE_USER = 50007;
 export const CANNOT_TIME_OUT = 50142;
@@ -1458,6 +1468,8 @@ export const GIF_PROVIDER_DOWN = 990204;
 export const GIF_QUOTA_EXCEEDED = 990203;
 export const GIF_SEARCH_DISABLED = 990201;
 export const GIF_SEARCH_IS_DIRECT = 990208;
+export const GUESTS_NOT_ALLOWED = 990802;
+export const GUEST_LINK = 990803;
 export const GUILD_CREATION_RESTRICTED = 990020;
 export const HAS_TEMPLATE = 30031;
 export const IMPORT_FILE_IN_USE = 990102;
@@ -1493,6 +1505,7 @@ export const MAX_FRIENDS = 30002;
 export const MAX_GUILDS = 30001;
 export const MAX_GUILD_WEBHOOKS = 30058;
 export const MAX_INVITES = 30016;
+export const MAX_KNOCKS = 990804;
 export const MAX_MEMBERS = 30019;
 export const MAX_OVERWRITES = 30060;
 export const MAX_PINNED_THREADS = 30047;
@@ -1575,6 +1588,7 @@ export const UNKNOWN_INTEGRATION = 10005;
 export const UNKNOWN_INTERACTION = 10062;
 export const UNKNOWN_INVITE = 10006;
 export const UNKNOWN_INVITE_TARGETS = 10129;
+export const UNKNOWN_KNOCK = 990801;
 export const UNKNOWN_LOBBY = 10031;
 export const UNKNOWN_MEMBER = 10007;
 export const UNKNOWN_MESSAGE = 10008;

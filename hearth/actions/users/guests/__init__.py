@@ -1,0 +1,1 @@
+"""Guests in calls, from the knock to the end of their account."""
