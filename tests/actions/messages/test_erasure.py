@@ -248,6 +248,7 @@ async def test_a_deleted_account_leaves_no_name_and_a_purge_no_evidence(app: App
     await scene.call("update_my_guild_member", BOB, {"nick": "zqnick0"}, **GUILD_PARAMS)
     await scene.call("update_guild_member", ANN, {"nick": "zqgiven0"}, user_id=BOB, **GUILD_PARAMS)
     await scene.call("update_note", BOB, {"note": "zqnote0"}, user_id=ANN)
+    await scene.call("create_character", BOB, {"name": "zqmira0", "tags": [{"prefix": "zqtag0"}]})
     later = {
         "content": "zqlater0",
         "channel_id": str(TEXT),

@@ -364,6 +364,10 @@ async def an_unknown_remote(app: RoleMatrixEnv) -> dict[str, Any]:
     return {"remote_id": 1}
 
 
+async def no_character(app: RoleMatrixEnv) -> dict[str, Any]:
+    return {"character_id": 1}
+
+
 async def a_harvest(app: RoleMatrixEnv) -> dict[str, Any]:
     return {"harvest_id": 1}
 
@@ -997,6 +1001,12 @@ REST: dict[str, Row] = {
     "create_gif_upload": Row(in_channel(990206), SEND | P.ATTACH_FILES, {"src": ""}, a_channel),
     "list_saved_messages": Row(people(200)),
     "save_message": Row(in_channel(200) | {"bot": 20001}, READ, {}, a_message),
+    "list_characters": Row(people(200)),
+    "create_character": Row(people(200), body={"name": "Mira"}),
+    "update_character": Row(people(404), body={"name": "Mira"}, prepare=no_character),
+    "delete_character": Row(people(404), prepare=no_character),
+    "download_character_avatar": Row(people(404), body={"url": ""}, prepare=no_character),
+    "import_characters": Row(people(200), body={"file": '{"tuppers": [{"name": "Mira"}]}'}),
     "list_scheduled_messages": Row(people(200)),
     "schedule_message": Row(
         in_channel(200) | {"bot": 20001}, P.SEND_MESSAGES, prepare=a_text_for_later

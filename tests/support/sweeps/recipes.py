@@ -373,6 +373,7 @@ RECIPES |= {
     "edited_page": after("page", "update_message", PAGE_EDIT, message_id="{page}"),
     "saved": after("message", "save_message"),
     "pinned": after("message", "create_pin"),
+    "character": result("create_character", NAMED),
     "scheduled": result("schedule_message", LATER),
     "thread": result("create_thread", NAMED | {"type": 11}),
     "contact_role": after(

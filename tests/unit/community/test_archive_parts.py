@@ -21,10 +21,11 @@ from tests.support.samples.components import collapsible
 
 SHOWN = {
     "Message": "id author_id content edited_at_ms embeds reference attachments stickers components"
-    " via poll own_time_ms page",
+    " via poll own_time_ms page character",
     "SharedPage": "editor_id",
     "MessageReference": "channel_id message_id",
     "WebhookOrigin": "name",
+    "PostedCharacter": "name",
     "Attachment": "id filename size blob content_type width height description title",
     "StickerItem": "name",
     "Poll": "question answers",
@@ -50,6 +51,7 @@ OMITTED = {
     " forward moves public bridge keeps_unread",
     "SharedPage": "id role_ids version_id editor_ids widened_id",
     "MessageReference": "guild_id type",
+    "PostedCharacter": "id avatar",
     "WebhookOrigin": "webhook_id application_id avatar creator_id is_greeting",
     "Attachment": "placeholder duration_ms animated waveform",
     "StickerItem": "id format_type",

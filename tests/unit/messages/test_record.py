@@ -11,6 +11,7 @@ from msgspec import structs
 
 from hearth.core.bots.interactions.message_metadata import InteractionRecord
 from hearth.core.imports.claims.models import AuthorReassignment
+from hearth.core.messages.characters import PostedCharacter
 from hearth.core.messages.expressions.stickers import StickerItem
 from hearth.core.messages.forwards import Forward
 from hearth.core.messages.models import CallRecord, Message, MessageReference, WebhookOrigin
@@ -123,6 +124,7 @@ WRITTEN = {
     "message-v1-unread.bin": structs.replace(PLAIN, keeps_unread=True),
     "message-v1-own-time.bin": structs.replace(PLAIN, own_time_ms=1 << 41),
     "message-v1-page.bin": structs.replace(PLAIN, page=PAGE),
+    "message-v1-character.bin": structs.replace(PLAIN, character=PostedCharacter(7, "Mira", "ab")),
     "message-v1-webhook-creator.bin": structs.replace(PLAIN, via=WebhookOrigin(3, creator_id=4)),
     "message-v1-greeting.bin": structs.replace(PLAIN, via=WebhookOrigin(3, is_greeting=True)),
     "message-v1-interaction-private.bin": structs.replace(
@@ -151,6 +153,7 @@ TODAY = {
     "message-v1-unread.bin",
     "message-v1-own-time.bin",
     "message-v1-page.bin",
+    "message-v1-character.bin",
 }
 
 
@@ -169,7 +172,9 @@ def test_the_current_form_is_unchanged(name: str):
     # The bytes differ only in the length of the array, and in a null for each newer field.
     header = 3 if golden[1] == 0xDC else 1
     message = WRITTEN[name]
-    count = FIELDS if message.page else FIELDS - 1 - (message.own_time_ms is None)
+    count, values = FIELDS, structs.astuple(message)
+    while count > Message.__struct_fields__.index("own_time_ms") and values[count - 1] is None:
+        count -= 1
     newer = count - len(msgspec.msgpack.decode(golden[1:]))
     assert record == golden[:1] + b"\xdc\x00%c" % count + golden[1 + header :] + b"\xc0" * newer
 
