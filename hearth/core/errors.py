@@ -736,6 +736,7 @@ POLL_EXPIRED = ErrorSpec(520001, 400, "Poll expired", "Do nothing: the poll has 
 POLL_STAYS = ErrorSpec(
     520003, 400, "Cannot edit a poll message", "Delete the poll and send a new one."
 )
+ROLL_NOT_EDITABLE = ErrorSpec(990760, 400, "Cannot edit a dice roll", "Send a new message.")
 NOT_A_POLL = ErrorSpec(520006, 400, "This message is not a poll", "Check the ID of the message.")
 
 # 9900xx: the console

@@ -15,7 +15,7 @@ EXTRA_FIELDS = {
     "ApplicationCommandInteractionMetadataResponse": {"name", "command_type"},
     "UserResponse": {"member"},
     "UserPIIResponse": {"bio", "pronouns", "token"},
-    "MessageResponse": {"guild_id", "member"},
+    "MessageResponse": {"guild_id", "member", "roll"},
     "GuildIncomingWebhookResponse": {"last_used_at"},  # Hearth's own
     "GuildIncidentsDataResponse": {"raid_detected_at"},
     "GuildResponse": {"issue_url"},  # Hearth's own

@@ -3,13 +3,15 @@
 A new message passes through three stages:
 
 1. Validate: reject the wrong channel type, empty content and missing permissions.
-2. Compose: resolve the reply, mentions, stickers and poll, run automod, and store attachments.
+2. Compose: resolve the reply, mentions, stickers and poll, run automod, store attachments,
+   and roll dice.
 3. Send: append the message to the log, which publishes MESSAGE_CREATE once it is on disk.
 
 Webhooks, interactions and forum posts compose and send in separate calls. A side effect that must
 not outlast a rejected request registers its inverse in `scope.rollback`.
 """
 
+import secrets
 from collections.abc import Mapping
 from typing import Any
 
@@ -58,6 +60,7 @@ from hearth.core.errors import (
     invalid_form,
 )
 from hearth.core.guilds.channels import TEXT_CHANNELS
+from hearth.core.messages.dice import parse_roll, roll_content, roll_dice
 from hearth.core.messages.embeds import embeds_json
 from hearth.core.messages.events import (
     MessageCreate,
@@ -268,7 +271,10 @@ async def _compose(
         return forward, None
 
     voice = validate_voice_message(scope, body)
-    content = await with_usable_emojis(scope, strip_content(body.content))
+    content, dice = strip_content(body.content), None
+    if body.roll:
+        dice, content = parse_roll(content)
+    content = await with_usable_emojis(scope, content)
     if body.message_reference is not None:
         await preload_messages(scope, [(scope.channel.id, body.message_reference.message_id)])
     reference, referenced = _resolve_reply(scope, body)
@@ -315,6 +321,10 @@ async def _compose(
         keeps_unread=_follows_unseen(scope, body) or None,
         character=character,
     )
+    if dice is not None:
+        # Roll after automod, or a keyword rule could reveal a result, or block the unwanted ones.
+        roll = roll_dice(dice, secrets.randbelow)
+        message = replace(message, roll=roll, content=roll_content(roll, label=content))
     if previews:
         message = with_previews(message, previews)
     return with_components(message, body, interactive=is_interactive(message)), referenced

@@ -46,6 +46,7 @@ from hearth.core.errors import (
     NOT_THE_AUTHOR,
     PAGE_CHANGED,
     POLL_STAYS,
+    ROLL_NOT_EDITABLE,
     SYSTEM_MESSAGE,
     UNKNOWN_MESSAGE,
     ApiError,
@@ -163,6 +164,8 @@ def _validate_edit(
         reject_voice_message_edit(message)
         if message.poll is not None:
             raise ApiError(POLL_STAYS)
+        if message.roll is not None:
+            raise ApiError(ROLL_NOT_EDITABLE)
     scope.runtime.settings.limits.check_message(scope.caller, body.content, message.content)
     require_bot_for_components(scope, body)
     if body.embeds:

@@ -30,6 +30,7 @@ from hearth.core.messages.characters import (
     PostedCharacterObject,
     posted_character_object,
 )
+from hearth.core.messages.dice import Roll, RollObject, roll_object
 from hearth.core.messages.embeds import (
     MAX_EMBEDS,
     Embed,
@@ -227,6 +228,8 @@ class Message(Struct, frozen=True, gc=False, cache_hash=True, array_like=True, k
     page: SharedPage | None = None
     character: PostedCharacter | None = None
     """Read it with `shown_character`."""
+    roll: Roll | None = None
+    """The dice that the server rolled for it. Only `create.py` sets this: never copy it."""
 
     @property
     def sent_at_ms(self) -> int:
@@ -363,6 +366,8 @@ class MessageObject(Struct, gc=False, kw_only=True):
     """Present if the message is a shared page, whose text others than its author may write."""
     character: PostedCharacterObject | UnsetType = UNSET
     """The name and avatar that the author chose. Show the author's own name beside it."""
+    roll: RollObject | UnsetType = UNSET
+    """Present if the server rolled dice. `content` is then the result, with the label below it."""
 
 
 NO_EMBEDS = Raw(b"[]")
@@ -480,6 +485,8 @@ def message_object(
         )
     if message.poll is not None and with_content:
         rendered.poll = poll_object(message.poll)
+    if message.roll is not None and with_content:
+        rendered.roll = roll_object(message.roll)
     if message.forward is not None:
         _move_to_snapshot(rendered, message.forward)
     if message.bridge is not None and message.bridge != OUTBOUND:
@@ -665,6 +672,8 @@ class MessageCreateForm(FieldsWithPoll, kw_only=True):
     """For a retry, the server's time before the first attempt. It covers an expired nonce."""
     written_after_id: Snowflake | None = None
     """A message that the channel had before the first attempt. It shortens the search for one."""
+    roll: bool = False
+    """True rolls the dice that `content` starts with, as in "2d6+3 Damage". A Hearth extension."""
 
 
 class MessageEdit(MessageFields, kw_only=True):

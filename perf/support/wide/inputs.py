@@ -83,6 +83,7 @@ FILE_URL = "http://localhost/cdn/attachments/{channel}/{attachment}/a.png"
 FILTERS = {"content": "", "author_id": _members(100), "channel_id": _channels(300)}
 
 add("create_message|update_message with a long text", {"content": Text(4000)})
+add("create_message with many dice", {"content": "100d1000kh50 Fireball", "roll": True})
 add("update_message of a long page", PAGE_EDIT | {"content": Text(4000)}, message_id="{page}")
 add("list_page_versions of a full history", message_id="{long_page}")
 add("list_pages of many", given="many_pages")

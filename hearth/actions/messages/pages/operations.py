@@ -123,6 +123,7 @@ def _require_own_text(scope: MessageScope, message: Message) -> None:
     if (
         message.type not in (MessageType.DEFAULT, MessageType.REPLY)
         or message.poll is not None
+        or message.roll is not None
         or message.forward is not None
         or message.flags & MessageFlag.IS_VOICE_MESSAGE
         or message.bridge == INBOUND  # Its next edit on Discord would overwrite it.

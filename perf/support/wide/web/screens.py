@@ -106,6 +106,7 @@ SCREENS: dict[str, tuple[Step, ...]] = {
     "dialog status": command("Set custom status"),
     "dialog folder": (CHANNEL, menu("[aria-label^='Folder']"), click("Folder settings")),
     "dialog remind": (*MESSAGE_MENU, click("Remind me")),
+    "dialog dice": (CHANNEL, click("Upload or create"), click("Roll dice")),
     "dialog poll": (CHANNEL, click("Upload or create"), click("Create poll")),
     "dialog pageHistory": (CHANNEL, click("History")),
     "dialog sharePage": (CHANNEL, menu(PAGE), click("More"), click("Page editors")),

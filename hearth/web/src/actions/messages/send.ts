@@ -5,6 +5,7 @@ import { ProxyRefusal } from "../../api/proxy.ts";
 import { Refusal } from "../../core/api/refusal.ts";
 import { createdMs, makeNonce, newer } from "../../core/api/snowflake.ts";
 import { type Id, type Message, MessageFlag } from "../../core/api/types.ts";
+import { rollIn } from "../../core/messages/editor/shorthand.ts";
 import { lastServerTime, serverNow } from "../../core/time/serverClock.ts";
 import { composer } from "../../i18n/composer.ts";
 import { bridgedChannel, channels } from "../../store/guilds/channels.ts";
@@ -12,11 +13,37 @@ import { isBeingRead, isKeptUnread, lastRead } from "../../store/notifications/r
 import { setReplyingTo } from "../../store/messages/targets.ts";
 import { apply } from "../../store/index.ts";
 import { isViewed, messages, stretches } from "../../store/messages/messages.ts";
-import { adoptEarlier, amend, draftConsent, enqueue, failed, filesReady, nextWritingTime, type Outgoing, outbox, outgoingIn, returnToDraft, type SentFile, settle, waits } from "../../store/messages/outbox.ts";
+import {
+  adoptEarlier,
+  amend,
+  draftConsent,
+  enqueue,
+  failed,
+  filesReady,
+  nextWritingTime,
+  type Outgoing,
+  outbox,
+  outgoingIn,
+  returnToDraft,
+  type SentFile,
+  settle,
+  waits,
+} from "../../store/messages/outbox.ts";
 import { isCatchingUp } from "../../store/notifications/catchUp.ts";
 import { isCovered, isOnScreen } from "../../store/shell/place.ts";
 import { session } from "../../store/users/session.ts";
-import { addUpload, changeUpload, claimAbandonedUploads, claimKeptUploads, claimUploads, dropUpload, type Upload, uploads, uploadsIn, uploadsOf } from "../../store/messages/uploads.ts";
+import {
+  addUpload,
+  changeUpload,
+  claimAbandonedUploads,
+  claimKeptUploads,
+  claimUploads,
+  dropUpload,
+  type Upload,
+  uploads,
+  uploadsIn,
+  uploadsOf,
+} from "../../store/messages/uploads.ts";
 import { resolveNames } from "./editor/mentions.ts";
 import { nameEmoji } from "./emojiNames.ts";
 import type { Recorded } from "./media/recording.ts";
@@ -49,7 +76,9 @@ const reuploaded = new Set<string>();
 let wake: (() => void)[] = [];
 
 /** The parts of a message that a person chooses. */
-export type Written = Partial<Pick<Outgoing, "content" | "files" | "stickers" | "replyTo" | "ping" | "silent" | "consent">> & { recording?: Recorded };
+export type Written = Partial<Pick<Outgoing, "content" | "files" | "stickers" | "replyTo" | "ping" | "silent" | "consent">> & {
+  recording?: Recorded;
+};
 
 /** Return whether a message's files are in another tab, which may be frozen or closed. */
 const uploadsElsewhere = (message: Outgoing) => Boolean(message.uploading) && !message.failed && !uploadsOf(message.nonce).length;
@@ -66,8 +95,20 @@ export function send(channelId: Id, { recording, ...written }: Written, attached
   // Unless the author follows the end of the timeline, it has loaded messages that they never saw.
   const stretch = !isOffScreen && isBeingRead(channelId) && !isKeptUnread(channelId) ? stretches[channelId] : undefined;
   const writtenAfter = stretch?.gapAfter ?? stretch?.ids.at(-1);
-  enqueue({ ...written, writtenAfter, content, consent, bridged: bridgedChannel(channels[channelId])?.bridged, nonce, channel_id: channelId, at, uploading: files.length > 0 || Boolean(recording) || undefined, inOrder: inOrder || undefined });
-  if (recording) addFile(channelId, recording.file, { nonce, consent, spoken: { seconds: recording.seconds, waveform: recording.waveform } });
+  enqueue({
+    ...written,
+    writtenAfter,
+    content,
+    consent,
+    bridged: bridgedChannel(channels[channelId])?.bridged,
+    nonce,
+    channel_id: channelId,
+    at,
+    uploading: files.length > 0 || Boolean(recording) || undefined,
+    inOrder: inOrder || undefined,
+  });
+  if (recording)
+    addFile(channelId, recording.file, { nonce, consent, spoken: { seconds: recording.seconds, waveform: recording.waveform } });
   // In one step: the message must not leave with the first file alone.
   batch(() => {
     for (const one of files) changeUpload(one.key, { nonce });
@@ -300,10 +341,19 @@ export function attachmentsOf(files: SentFile[]): Record<string, unknown>[] {
 }
 
 function form(one: Outgoing): Record<string, unknown> {
-  const body: Record<string, unknown> = { content: one.content, nonce: one.nonce, enforce_nonce: true, archive_consent: Boolean(one.consent), bridge_consent: Boolean(one.bridged) };
+  const body: Record<string, unknown> = {
+    content: one.content,
+    nonce: one.nonce,
+    enforce_nonce: true,
+    archive_consent: Boolean(one.consent),
+    bridge_consent: Boolean(one.bridged),
+  };
   const channel = channels[one.channel_id];
   if (channel) body.last_read_id = newer(lastRead(channel), one.writtenAfter);
   if (one.writtenAfter) body.written_after_id = one.writtenAfter;
+  // The queue keeps the command as it was typed, so a refused roll returns to the composer unchanged.
+  const dice = rollIn(one.content);
+  if (dice) Object.assign(body, { content: dice, roll: true });
   if (one.stickers) body.sticker_ids = one.stickers.map((each) => each.id);
   if (one.files?.length) {
     body.attachments = attachmentsOf(one.files);

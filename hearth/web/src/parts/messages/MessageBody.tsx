@@ -2,6 +2,7 @@
 import { createMemo, createSignal, type JSX, Show, Suspense, untrack } from "solid-js";
 import { lazy } from "../../ui/loading/lazy.ts";
 import { isOnlyMediaLink } from "../../core/messages/gifs/gif.ts";
+import { rollLabel } from "../../core/messages/dice.ts";
 import { withLegend } from "../../core/community/roleMenuLegend.ts";
 import { sentMs } from "../../core/api/snowflake.ts";
 import { full, stamp } from "../../core/time/time.ts";
@@ -41,6 +42,7 @@ const SOURCE_MESSAGE_DELETED = 1 << 3;
 const MovedLink = lazy(() => import("./moves/MovedLink.tsx"));
 const UnderMessage = lazy(() => import("../threads/UnderMessage.tsx"));
 const Poll = later(() => import("./polls/Poll.tsx"));
+const Roll = later(() => import("./dice/Roll.tsx"));
 const PageBar = later(() => import("./pages/PageBar.tsx"));
 const PollResult = later(() => import("./polls/Result.tsx"));
 const Undelivered = later(() => import("../imports/Undelivered.tsx"));
@@ -118,9 +120,12 @@ export function MessageBody(props: Place & { elementId?: string }): JSX.Element 
     }
   };
   const onlyYou = untrack(() => props.message.flags & MessageFlag.EPHEMERAL) ? <OnlyYou message={props.message} /> : null;
-  const result = untrack(() => props.message.type === 46) && createMemo(() => form() === "system" && <PollResult message={props.message} />);
+  const result =
+    untrack(() => props.message.type === 46) && createMemo(() => form() === "system" && <PollResult message={props.message} />);
   const reacted = createMemo(() => form() !== "leaving" && Boolean(props.message.reactions?.length));
-  const threaded = createMemo(() => Boolean(props.message.flags & MessageFlag.HAS_THREAD) || props.message.type === MessageType.THREAD_CREATED);
+  const threaded = createMemo(
+    () => Boolean(props.message.flags & MessageFlag.HAS_THREAD) || props.message.type === MessageType.THREAD_CREATED,
+  );
   return (
     <div class={styles.body} id={props.elementId}>
       {shown(form())}
@@ -135,7 +140,9 @@ export function MessageBody(props: Place & { elementId?: string }): JSX.Element 
 function Copy(props: Place): JSX.Element {
   const gate = createMemo(() => sourceGate(props.message));
   meetThread(() => gate() && props.message.message_reference?.channel_id);
-  return <GatedQuote guildId={gate()}>{props.message.message_snapshots ? <Forward {...props} /> : <Text {...props} />}</GatedQuote>;
+  return (
+    <GatedQuote guildId={gate()}>{props.message.message_snapshots ? <Forward {...props} /> : <Text {...props} />}</GatedQuote>
+  );
 }
 
 function Forward(props: Place): JSX.Element {
@@ -152,12 +159,32 @@ function Text(props: Place): JSX.Element {
   /** Whether there is more than text. One question for all kinds, because most messages have none. */
   const more = createMemo(() => {
     const { edited_timestamp, attachments, sticker_items, embeds, components, content, poll, flags, bridge } = props.message;
-    return Boolean(bridge || poll || flags & MessageFlag.PUBLISHED || edited_timestamp || attachments?.length || sticker_items?.length || embeds?.length || components?.length || content.includes("://"));
+    return Boolean(
+      bridge ||
+      poll ||
+      flags & MessageFlag.PUBLISHED ||
+      edited_timestamp ||
+      attachments?.length ||
+      sticker_items?.length ||
+      embeds?.length ||
+      components?.length ||
+      content.includes("://"),
+    );
   });
   /** Whether the bot lays the message out. It then shows only the files that it names, and changes at each press. */
   const laidOut = () => props.message.flags & MessageFlag.COMPONENTS_V2;
-  const content = () => (isOnlyMediaLink(props.message, directProvider()) ? "" : (props.message.flags ?? 0) & SOURCE_MESSAGE_DELETED ? serverText(props.message.content) : props.message.content);
-  const text = createMemo(() => withLegend(content(), props.message.reaction_roles?.filter((one) => roles[guildId() ?? ""]?.[one.role_id])));
+  const content = () =>
+    isOnlyMediaLink(props.message, directProvider())
+      ? ""
+      : (props.message.flags ?? 0) & SOURCE_MESSAGE_DELETED
+        ? serverText(props.message.content)
+        : props.message.content;
+  const text = createMemo(() =>
+    withLegend(
+      props.message.roll ? rollLabel(props.message) : content(),
+      props.message.reaction_roles?.filter((one) => roles[guildId() ?? ""]?.[one.role_id]),
+    ),
+  );
   const onTask = async (index: number, done: boolean) => {
     const { id } = props;
     const { saveTask } = await import("../../actions/messages/markup/tasks.ts");
@@ -166,7 +193,16 @@ function Text(props: Place): JSX.Element {
   return (
     <>
       {props.message.page ? <PageBar message={props.message} channel={props.channel} /> : null}
-      {text() ? <Markdown class={styles.text} text={text()} guildId={guildId()} linksIssues={!isCopy(props.message)} onTask={actionsOf(props.message, props.channel).edit && onTask} /> : null}
+      {text() ? (
+        <Markdown
+          class={styles.text}
+          text={text()}
+          guildId={guildId()}
+          linksIssues={!isCopy(props.message)}
+          onTask={actionsOf(props.message, props.channel).edit && onTask}
+        />
+      ) : null}
+      {props.message.roll ? <Roll roll={props.message.roll} /> : null}
       {more() ? (
         <MessageContext.Provider value={() => props.message}>
           <Show when={!laidOut() && !props.message.page && props.message.edited_timestamp}>
@@ -182,7 +218,11 @@ function Text(props: Place): JSX.Element {
           <Show when={props.message.poll}>
             <Poll message={props.message} />
           </Show>
-          <Attachments list={laidOut() ? [] : props.message.attachments} channelId={props.message.channel_id} messageId={props.id} />
+          <Attachments
+            list={laidOut() ? [] : props.message.attachments}
+            channelId={props.message.channel_id}
+            messageId={props.id}
+          />
           <Stickers list={props.message.sticker_items} />
           <Linked message={props.message} guildId={guildId()} />
           <ComponentsHost message={props.message} />
@@ -206,6 +246,11 @@ function Threaded(props: Place): JSX.Element {
 function Reacted(props: Place): JSX.Element {
   const can = () => actionsOf(props.message, props.channel);
   return (
-    <Reactions message={props.message} guildId={props.channel.guild_id} addable={Boolean(can().react)} onAdd={(beside) => can().react?.(beside)} />
+    <Reactions
+      message={props.message}
+      guildId={props.channel.guild_id}
+      addable={Boolean(can().react)}
+      onAdd={(beside) => can().react?.(beside)}
+    />
   );
 }

@@ -12,12 +12,13 @@ const TEXT_COMMANDS = {
 type TextCommand = keyof typeof TEXT_COMMANDS;
 const MODERATOR_COMMANDS = ["ban", "kick", "timeout", "purge"] as const;
 export type ModeratorCommand = (typeof MODERATOR_COMMANDS)[number];
-export type BuiltinCommand = TextCommand | "nick" | "thread" | "reply" | ModeratorCommand;
+export type BuiltinCommand = TextCommand | "nick" | "thread" | "reply" | "roll" | ModeratorCommand;
 export const BUILTIN_COMMANDS = [
   ...Object.keys(TEXT_COMMANDS),
   "nick",
   "thread",
   "reply",
+  "roll",
   ...MODERATOR_COMMANDS,
 ] as BuiltinCommand[];
 
@@ -73,6 +74,11 @@ export function builtinIn(text: string): BuiltinCommand | undefined {
 }
 
 const argumentOf = (text: string) => text.replace(/^.\w+/, "").trim();
+
+/** Return the dice and label after /roll, or undefined for other text. "/r d20" and "/roll2d6" count too. */
+export function rollIn(text: string): string | undefined {
+  return /^\/(?:roll(?!\S)|r(?:oll)?(?=\s*\d*d[\d%]))(.*)/is.exec(text)?.[1]?.trim();
+}
 
 /** Return the message that a text stands for. */
 export function parseMessage(source: string, emoticons: boolean): MessageIntent {

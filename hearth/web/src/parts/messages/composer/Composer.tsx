@@ -4,7 +4,13 @@ import { lazy } from "../../../ui/loading/lazy.ts";
 import type { Planned } from "../../../actions/messages/scheduled.ts";
 import * as actions from "../../../actions/messages/messages.ts";
 import { send, type Written } from "../../../actions/messages/send.ts";
-import { type ActionIntent, parseAction, parseMessage, scheduledContent } from "../../../core/messages/editor/shorthand.ts";
+import {
+  type ActionIntent,
+  parseAction,
+  parseMessage,
+  rollIn,
+  scheduledContent,
+} from "../../../core/messages/editor/shorthand.ts";
 import { emojiTag } from "../../../core/messages/emoji/names.ts";
 import { FIXED, pressed } from "../../../core/shell/keys.ts";
 import { type Channel, ChannelType, type Id } from "../../../core/api/types.ts";
@@ -34,6 +40,7 @@ import { keepFocus } from "../../../ui/text/keepFocus.ts";
 import { attempt, say } from "../../../ui/toast.tsx";
 import type { Hooks } from "../../bots/commands/hooks.ts";
 import { openDialog } from "../../shell/dialogs.ts";
+import { lazyForm } from "../../shell/lazyForm.ts";
 import { attachFiles, attachPaste, canAttachMore, textFile } from "../editor/attachments.ts";
 import { Editor } from "../editor/Editor.tsx";
 import { withNames } from "../editor/labels.ts";
@@ -65,6 +72,7 @@ const Recorder = lazy(() => import("./Recorder.tsx"));
 const loadScheduledLine = () => import("./ScheduledLine.tsx");
 const ScheduledLine = lazy(loadScheduledLine);
 const SendLater = lazy(() => import("../scheduled/SendLater.tsx"));
+const RollDialog = lazyForm(() => import("../dice/RollDialog.tsx"));
 const SelectionBar = lazy(() => import("../selection/SelectionBar.tsx"));
 const loadWarmUp = () => import("../pickers/warmUp.tsx");
 const ExpressionPicker = lazy(() => import("../pickers/ExpressionPicker.tsx"));
@@ -92,7 +100,12 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
   const id = props.channel.id;
   const text = () => draftOf(id);
   const inPanel = place().thread === id && !isCatchingUp();
-  const before = carried(inPanel ? "threadComposer" : "composer", (): Open => ({ id, reply: replyingTo(id), ping: ping(), editing: editing(id) }));
+  const before = carried(inPanel ? "threadComposer" : "composer", (): Open => ({
+    id,
+    reply: replyingTo(id),
+    ping: ping(),
+    editing: editing(id),
+  }));
   const ping = () => replyPings(id);
   if (before?.id === id) {
     setReplyingTo(id, before.reply, before.ping);
@@ -101,6 +114,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
   const [recording, setRecording] = createSignal(false);
   createComputed(() => voiceDrafts[id] && setRecording(true));
   const [planned, setPlanned] = createSignal<Planned | null>(null);
+  const [isRolling, setRolling] = createSignal(false);
   const [pickerAt, setPickerAt] = createSignal<Box | null>(null);
   const [pickerTab, setPickerTab] = createSignal<PickerTab>("emoji");
   const [menuAt, setMenuAt] = createSignal<Spot>();
@@ -130,7 +144,8 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
 
   const canSendGifs = createMemo(() => canAttach() || may(channels[id], "EMBED_LINKS"));
   const hasStickers = createMemo(() => hasStickerPacks() || stickerGuilds(props.channel).length > 0);
-  const pickerTabs = () => (["emoji", canSendGifs() && "gifs", hasStickers() && "stickers"] as const).filter((tab) => tab !== false);
+  const pickerTabs = () =>
+    (["emoji", canSendGifs() && "gifs", hasStickers() && "stickers"] as const).filter((tab) => tab !== false);
   const pick = (tab: PickerTab, anchor: Element) => {
     setPickerTab(tab);
     setPickerAt(boxOf(anchor));
@@ -201,7 +216,8 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
     const action = parseAction(text());
     if (action) return void run(action);
     if (!validate()) return;
-    dispatch(parsed(), true);
+    if (rollIn(parsed().content) === "") setRolling(true);
+    else dispatch(parsed(), true);
     write("");
     typed = 0;
   };
@@ -209,7 +225,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
     setPlanned({ ...written, channelId: id, replyTo: reply()?.id, ping: ping() });
   const scheduledText = () => scheduledContent(text(), emoticons());
   const planText = () => {
-    if (parseAction(text())) say(labels.errors.notSchedulable, true);
+    if (parseAction(text()) || rollIn(parsed().content) !== undefined) say(labels.errors.notSchedulable, true);
     else if (validate()) plan({ content: scheduledText(), attached: true });
   };
   // Small screens have no room for the clock.
@@ -242,6 +258,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
     if (may(channels[id], "SEND_POLLS")) {
       items.push({ text: words.createPoll, icon: "poll", run: () => openDialog({ kind: "poll", channelId: id }) });
     }
+    items.push({ text: labels.rollDice, icon: "dice", run: () => setRolling(true) });
     if (ready() && narrow()) items.push({ text: composer.later, icon: "clock", run: planText });
     return items;
   };
@@ -287,7 +304,12 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
             />
           </Suspense>
         </Show>
-        <div ref={box} class={styles.box} data-stacked={isStacked() || undefined} hidden={recording() || commandHooks()?.filling() || isReplacedByEdit(id)}>
+        <div
+          ref={box}
+          class={styles.box}
+          data-stacked={isStacked() || undefined}
+          hidden={recording() || commandHooks()?.filling() || isReplacedByEdit(id)}
+        >
           <Show when={canAttach()}>
             <input
               ref={picker}
@@ -302,15 +324,13 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
               }}
             />
           </Show>
-          <Show when={menuItems().length}>
-            <IconButton
-              icon="plus"
-              label={labels.add}
-              tip="above"
-              aria-haspopup="menu"
-              onClick={(event) => setMenuAt(below(event.currentTarget))}
-            />
-          </Show>
+          <IconButton
+            icon="plus"
+            label={labels.add}
+            tip="above"
+            aria-haspopup="menu"
+            onClick={(event) => setMenuAt(below(event.currentTarget))}
+          />
           <Editor
             ref={(model) => {
               editor = model;
@@ -342,18 +362,50 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
           </Show>
           {/* A phone has GIFs and stickers only as tabs of the emoji picker. */}
           <Show when={canSendGifs() && !small()}>
-            <IconButton icon="gif" label={gifs.label} tip="above" aria-keyshortcuts="Control+G" onClick={(event) => pick("gifs", event.currentTarget)} />
+            <IconButton
+              icon="gif"
+              label={gifs.label}
+              tip="above"
+              aria-keyshortcuts="Control+G"
+              onClick={(event) => pick("gifs", event.currentTarget)}
+            />
           </Show>
           <Show when={canAttach() && touch()}>
-            <IconButton icon="photoCamera" label={labels.addPhoto} tip="above" aria-haspopup="menu" onClick={(event) => setPhotoMenuAt(below(event.currentTarget))} />
+            <IconButton
+              icon="photoCamera"
+              label={labels.addPhoto}
+              tip="above"
+              aria-haspopup="menu"
+              onClick={(event) => setPhotoMenuAt(below(event.currentTarget))}
+            />
           </Show>
           <Show when={hasStickers() && !small()}>
-            <IconButton icon="sticker" label={composer.stickers} tip="above" onClick={(event) => pick("stickers", event.currentTarget)} />
+            <IconButton
+              icon="sticker"
+              label={composer.stickers}
+              tip="above"
+              onClick={(event) => pick("stickers", event.currentTarget)}
+            />
           </Show>
           <Show when={ready()}>
             <IconButton icon="clock" label={composer.later} tip="above" class={styles.clock} onClick={planText} />
           </Show>
-          <Show when={canSpeak()} fallback={<IconButton icon="send" label={composer.send} tip="above" class={styles.send} data-keeps-picker disabled={!ready()} onClick={submit} onPointerDown={held} onContextMenu={(event) => event.preventDefault()} />}>
+          <Show
+            when={canSpeak()}
+            fallback={
+              <IconButton
+                icon="send"
+                label={composer.send}
+                tip="above"
+                class={styles.send}
+                data-keeps-picker
+                disabled={!ready()}
+                onClick={submit}
+                onPointerDown={held}
+                onContextMenu={(event) => event.preventDefault()}
+              />
+            }
+          >
             <IconButton icon="mic" label={composer.record} tip="above" onClick={() => setRecording(true)} />
           </Show>
         </div>
@@ -362,7 +414,9 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
         {(at) => <Menu label={labels.add} at={at()} items={menuItems()} onClose={() => setMenuAt(undefined)} />}
       </Show>
       <Show when={photoMenuAt()}>
-        {(at) => <Menu label={labels.addPhoto} at={at()} items={photoItems(() => picker)} onClose={() => setPhotoMenuAt(undefined)} />}
+        {(at) => (
+          <Menu label={labels.addPhoto} at={at()} items={photoItems(() => picker)} onClose={() => setPhotoMenuAt(undefined)} />
+        )}
       </Show>
       <Show when={can() && pickerAt()} keyed>
         {(spot) => (
@@ -382,6 +436,11 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
             />
           </Suspense>
         )}
+      </Show>
+      <Show when={can() && isRolling()}>
+        <Suspense>
+          <RollDialog onSend={dispatch} onClose={() => setRolling(false)} />
+        </Suspense>
       </Show>
       <Show when={planned()}>
         {(message) => (

@@ -1,6 +1,7 @@
 // New messages for screen readers. The list itself stays silent.
 import { createMemo, type JSX } from "solid-js";
 import { compare, sentMs } from "../../../core/api/snowflake.ts";
+import { describeRoll, rollLabel } from "../../../core/messages/dice.ts";
 import { clockTime } from "../../../core/time/time.ts";
 import type { Id } from "../../../core/api/types.ts";
 import { messages as words } from "../../../i18n/messages.ts";
@@ -20,9 +21,11 @@ export function Announcer(props: { channelId: Id; guildId?: Id }): JSX.Element {
       if (id === before.id) return before;
       // After a deletion, the newest message is one that was said before.
       const old = before.id === null || (id !== "" && compare(id, before.id || "0") < 0);
-      if (!message || old || message.author.id === myId()) return { id, said: "" };
+      // Authors know what they wrote, but not what they rolled.
+      if (!message || old || (message.author.id === myId() && !message.roll)) return { id, said: "" };
       const name = authorName(props.guildId, message.author);
-      const said = words.timeline.said({ name, time: clockTime(sentMs(message)), text: plainText(previewSource(message), props.guildId) });
+      const source = message.roll ? `${describeRoll(message.roll)} ${rollLabel(message)}` : previewSource(message);
+      const said = words.timeline.said({ name, time: clockTime(sentMs(message)), text: plainText(source, props.guildId) });
       return { id, said };
     },
     { id: null, said: "" },
