@@ -101,6 +101,13 @@ class PngImage(Struct, gc=False):
     data: bytes
 
 
+class CalendarFile(Struct, gc=False, kw_only=True):
+    """An iCalendar response. It has no `text` if the client already has this `etag`."""
+
+    etag: str
+    text: str | None
+
+
 class Operation(Struct, frozen=True, kw_only=True):
     """One declared operation. All routes and documents are derived from it.
 

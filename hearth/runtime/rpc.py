@@ -22,6 +22,7 @@ from hearth.core.messages.files.attachments import Upload
 from hearth.core.operations import (
     OPERATIONS,
     UNSUPPORTED,
+    CalendarFile,
     FileDownload,
     OperationResult,
     PngImage,
@@ -182,7 +183,7 @@ def decode_result(name: str, frame: bytes) -> OperationResult:
     value: Any = msgspec.Raw(response.value or b"null")
     if value == msgspec.Raw(b"null"):
         value = None
-    elif not operation.path or operation.returns in (FileDownload, PngImage, str):
+    elif not operation.path or operation.returns in (CalendarFile, FileDownload, PngImage, str):
         value = msgspec.json.decode(value, type=operation.returns)
     return OperationResult(value, response.limit, response.created, response.gaps)
 

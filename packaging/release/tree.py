@@ -62,7 +62,7 @@ _BYTECODE_ONLY = (
     *("multidict", "nacl", "obstore", "pluggy", "regex", "segno", "tabulate", "tinytag", "yarl"),
     *("async_upnp_client", "defusedxml", "didl_lite", "voluptuous", "zstandard"),
     *("aiosmtplib", "argon2", "feedparser", "frostwork", "pyee", "python_socks", "w3lib"),
-    *("markdown_it", "mdurl", "msgspec", "typing_extensions.py"),
+    *("icalendar", "markdown_it", "mdurl", "msgspec", "typing_extensions.py"),
 )
 """Large packages that keep only bytecode, as Python's library does. Their licenses allow it."""
 

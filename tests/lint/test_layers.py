@@ -60,8 +60,8 @@ IMPURE_STDLIB = {
 """Pure modules take time and randomness as arguments, and do no I/O or logging."""
 
 PURE_LIBRARIES = (
-    "cryptography.", "idna.", "markdown_it.", "msgspec.", "re2.", "regex.", "urllib.parse.",
-    "w3lib.encoding.", "zstandard.",
+    "cryptography.", "icalendar.", "idna.", "markdown_it.", "msgspec.", "re2.", "regex.",
+    "urllib.parse.", "w3lib.encoding.", "zstandard.",
 )  # fmt: skip
 
 Imports = list[tuple[int, str]]

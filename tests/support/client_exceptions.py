@@ -31,7 +31,7 @@ OPERATIONS_LEFT_OUT = {
         get_guild_scheduled_event count_guild_scheduled_event_users
         get_thread_member get_guild_soundboard_sound""",
     "The client uses it through a URL that the scanner can't resolve.": """
-        download_harvest download_guild_export get_guild_widget_png""",
+        download_harvest download_guild_export get_guild_widget_png download_calendar""",
     "The gateway is at the page's own origin.": "get_gateway",
     "Only other clients read this state.": """
         get_proto_settings update_proto_settings ack_pins delete_ack""",

@@ -207,6 +207,7 @@ def notification_icon(user: User) -> str:
 # Plain text
 
 _PREFIXES: Final = {"user": "@", "role": "@", "channel": "#"}
+_FIXED: Final = {"break": " ", "target": "", "language": ""}
 
 
 def render_plain_text(
@@ -219,24 +220,34 @@ def render_plain_text(
 
     `name` gets "user", "role" or "channel" and an ID, and returns the name.
     """
-    fixed = {"spoiler": strings.spoiler, "break": " ", "target": "", "language": ""}
-
-    def plain(token: MarkdownToken) -> str:
-        kind, text = token
-        if kind in _PREFIXES:
-            return _PREFIXES[kind] + name(kind, int(text))
-        if kind == "time":
-            return format_timestamp(text, strings, time_zone)
-        if kind == "bullet" and text[0] in "-*":
-            return "• "
-        return replace_shortcodes(text) if kind == "text" else fixed.get(kind, text)
 
     def line(source: str) -> str:
         tokens = islice(outside_spoilers(parse(source)), 2 * MAX_BODY_LENGTH)
-        return single_line("".join(map(plain, tokens)))
+        return single_line(
+            "".join(spell_token(token, name, strings, time_zone) for token in tokens)
+        )
 
     text = " · ".join(filter(None, map(line, (display_text(message), _headline(message)))))
     return ellipsize(text, MAX_BODY_LENGTH) or _describe_media(message, strings)
+
+
+def spell_token(
+    token: MarkdownToken,
+    name: Callable[[str, int], str],
+    strings: NotificationTexts,
+    time_zone: tzinfo,
+) -> str:
+    """Return a token as plain words. `name` is that of `render_plain_text`."""
+    kind, text = token
+    if kind == "text":
+        return replace_shortcodes(text)
+    if kind in _PREFIXES:
+        return _PREFIXES[kind] + name(kind, int(text))
+    if kind == "time":
+        return format_timestamp(text, strings, time_zone)
+    if kind == "bullet" and text[0] in "-*":
+        return "• "
+    return strings.spoiler if kind == "spoiler" else _FIXED.get(kind, text)
 
 
 def format_timestamp(source: str, strings: NotificationTexts, time_zone: tzinfo) -> str:

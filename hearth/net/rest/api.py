@@ -39,6 +39,7 @@ from hearth.core.operations import (
     ANONYMOUS,
     OPERATIONS,
     UNSUPPORTED,
+    CalendarFile,
     Operation,
     OperationResult,
     Principal,
@@ -76,6 +77,7 @@ MAX_INLINE_GZIP_BYTES = 64 * 1024
 _HEADER_PARAMS = {
     "agent": "User-Agent",
     "client": "Authorization",
+    "etag": "If-None-Match",
     "event": "X-GitHub-Event",
     "fingerprint": "X-Fingerprint",
     "language": "Accept-Language",
@@ -292,6 +294,8 @@ def _context_params_for(operation: Operation) -> tuple[str, ...]:
         names += ["gateway_url"]
     elif operation.name == "execute_github_compatible_webhook":
         names += ["event"]
+    elif operation.returns is CalendarFile:
+        names += ["etag"]
     elif operation.path.startswith("/console/"):
         names += ["address", "proof"]
     elif operation.method != "GET" and operation.path.startswith(_ACCOUNT_PATHS):

@@ -28,6 +28,7 @@ from hearth.core.errors import (
 )
 from hearth.core.i18n.negotiation import get_translations
 from hearth.core.operations import (
+    CalendarFile,
     FileDownload,
     OperationResult,
     PngImage,
@@ -40,7 +41,7 @@ from hearth.net.gateway.websocket.handshake import parse_handshake, upgrade_conn
 from hearth.net.proxies import TrustedProxies, normalize_ip, rate_limit_key
 from hearth.net.rest import companion, oauth, qr, unsubscribe, uploads
 from hearth.net.rest.api import RestApi, Route, header_text
-from hearth.net.rest.files import FileRoutes, png_response
+from hearth.net.rest.files import FileRoutes, calendar_response, png_response
 from hearth.net.rest.http_server import ConnectionLimiter
 from hearth.net.rest.identity import IconRoutes
 from hearth.net.rest.invite_preview import INVITE_PATH, load_preview
@@ -354,11 +355,13 @@ class HttpApp:
     ) -> ApiResponse | web.StreamResponse:
         """Render a result of any type: JSON, file, image or text."""
         value = result.value
-        if not isinstance(value, FileDownload | PngImage | str):
+        if not isinstance(value, CalendarFile | FileDownload | PngImage | str):
             return await self._api.build_response(request, route, result)
         headers = parse_headers(rate_limit_headers(result.limit, self.runtime.clock.wall()))
         if isinstance(value, FileDownload):
             return await self._files.download(request, value, headers)
+        if isinstance(value, CalendarFile):
+            return calendar_response(value, headers)
         if isinstance(value, PngImage):
             return png_response(value, headers)
         return web.Response(text=value, content_type=route.operation.text_type, headers=headers)

@@ -26,7 +26,7 @@ from hearth.core.messages.files.filenames import content_disposition
 from hearth.core.messages.files.image_processor import InvalidImageError
 from hearth.core.messages.files.images import IMAGE_MIME_TYPES, OutputImageType
 from hearth.core.messages.gifs.proxy_urls import proxy_target
-from hearth.core.operations import FileDownload, PngImage
+from hearth.core.operations import CalendarFile, FileDownload, PngImage
 from hearth.core.ports.errors import StorageError, StorageFullError
 from hearth.core.users.default_avatars import default_avatar
 from hearth.core.voice.default_sounds import DEFAULT_SOUNDS, render_default_sound
@@ -388,6 +388,20 @@ def png_response(image: PngImage, extra_headers: Mapping[str, str]) -> web.Respo
         **extra_headers,
     }
     return web.Response(body=image.data, content_type="image/png", headers=headers)
+
+
+def calendar_response(file: CalendarFile, extra_headers: Mapping[str, str]) -> web.Response:
+    """Serve a calendar, or 304. The ETag is weak, because the file says when it was written."""
+    headers = {
+        **SECURITY_HEADERS,
+        "Cache-Control": "private, no-cache",
+        "ETag": f"W/{file.etag}",
+        "X-Robots-Tag": "noindex",
+        **extra_headers,
+    }
+    if file.text is None:
+        return web.Response(status=304, headers=headers)
+    return web.Response(text=file.text, content_type="text/calendar", headers=headers)
 
 
 def _default_type(original: str) -> OutputImageType:

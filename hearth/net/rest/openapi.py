@@ -14,7 +14,14 @@ from hearth.core.errors import ERRORS
 from hearth.core.events.base import EVENTS, NO_INTENT_REQUIRED, Intent
 from hearth.core.idempotency import KEY_HEADER, KEY_PATTERN
 from hearth.core.messages.search.models import SearchResultsObject
-from hearth.core.operations import OPERATIONS, FileDownload, Operation, PngImage, RawBody
+from hearth.core.operations import (
+    OPERATIONS,
+    CalendarFile,
+    FileDownload,
+    Operation,
+    PngImage,
+    RawBody,
+)
 from hearth.core.permissions import permission_names
 from hearth.core.unsupported_params import UNSUPPORTED_PARAMS, UnsupportedParam
 from hearth.net.rest.oauth import TOKEN_ROUTES
@@ -230,6 +237,8 @@ def _responses(operation: Operation, schemas: SchemaBuilder) -> Json:
         success["content"] = {"application/octet-stream": {}}
     elif operation.returns is PngImage:
         success["content"] = {"image/png": {}}
+    elif operation.returns is CalendarFile:
+        success["content"] = {"text/calendar": {}}
     elif operation.returns is str:
         success["content"] = {operation.text_type: {}}
     elif operation.returns is not NoneType:

@@ -35,7 +35,7 @@ TAGS = (
     Tag("Guild", "Guilds, their settings, widgets and discovery.", "/guilds /discoverable-guilds"),
     Tag("Guild Member", "The members of a guild.", "/guilds/*/members /users/@me/guilds/*/member"),
     Tag("Guild Scheduled Event", "Scheduled events, their recurrence and subscribers.",
-        "/guilds/*/scheduled-events"),
+        "/guilds/*/scheduled-events /calendars /users/@me/calendar"),
     Tag("Guild Template", "Templates for new guilds.", "/guilds/templates /guilds/*/templates"),
     Tag("Import and Export", "Guild exports, imported authors, their claims and the bridge.",
         "/guilds/*/bridge /channels/*/bridge /users/@me/bridge-consents "

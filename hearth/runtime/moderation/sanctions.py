@@ -28,6 +28,7 @@ from hearth.runtime.scopes import ChannelScope, GuildScope
 ALWAYS_ALLOWED = frozenset(
     {
         # Reads that are not GET requests
+        "list_calendar_entries",
         "read_to_forward",
         "request_call_connect",
         "request_channel_info",

@@ -19,7 +19,13 @@ import msgspec
 
 from hearth.core.guilds.channels import ChannelType
 from hearth.core.imports.bridge.models import CONSENT_EXPIRY_MARKER
-from hearth.core.users.auth.models import ACTIVE, DELETED, DISABLED, RECOVERY_KEY_KIND
+from hearth.core.users.auth.models import (
+    ACTIVE,
+    CALENDAR_KIND,
+    DELETED,
+    DISABLED,
+    RECOVERY_KEY_KIND,
+)
 from hearth.store.backups.carry_over import store_alert, tolerate_corruption
 from hearth.store.messages.tables import message_key
 from hearth.store.metadata.schema import TABLES
@@ -73,6 +79,7 @@ CHOICES = (
     ),
     Choice("login link revocations", "login_codes", _USER, "delete update"),
     Choice("recovery keys", "links", f"{_USER} AND kind = '{RECOVERY_KEY_KIND}'", "insert"),
+    Choice("calendar addresses", "links", f"{_USER} AND kind = '{CALENDAR_KIND}'", "insert"),
     Choice("device removals", "devices", _USER, "delete"),
     Choice("device removals", "voice_remotes", _USER, "delete"),
     Choice("authorized applications", "authorizations", _GRANT),

@@ -80,6 +80,7 @@ ACCOUNT_WIDE = names("""
     approve_login_code create_login_code delete_login_code create_recovery_key
     secure_my_account remove_review_item
     create_character update_character delete_character import_characters download_character_avatar
+    get_or_create_calendar_address delete_calendar_address
 """)
 """Operations on the caller's own account and applications. Only disabling stops them."""
 

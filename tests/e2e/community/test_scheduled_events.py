@@ -2,9 +2,11 @@
 
 import re
 from collections.abc import Callable
+from datetime import UTC, datetime
 
 from playwright.async_api import Browser, Page, expect
 
+from tests.support.calendars import parse_events, read_dates
 from tests.support.e2e.accessibility import AXE, violations
 from tests.support.e2e.browser import WebUser, logged_in
 from tests.support.e2e.crop_dialog import apply_crop
@@ -13,6 +15,14 @@ from tests.support.harness import Client, Server
 from tests.support.samples.images import still
 
 BERLIN = {"timezone_id": "Europe/Berlin", "locale": "en-GB"}
+MID_APRIL_2070_S = int(datetime(2070, 4, 15, tzinfo=UTC).timestamp())
+PICNIC = {
+    "name": "Picnic",
+    "entity_type": 3,
+    "entity_metadata": {"location": "Park"},
+    "scheduled_start_time": "2070-06-01T12:00:00Z",
+    "scheduled_end_time": "2070-06-01T14:00:00Z",
+}
 
 
 async def inspect(page: Page) -> None:
@@ -65,6 +75,13 @@ async def test_a_series_is_planned_attended_and_started(
     await inspect(page)
     (event,) = (await clients("ann").get(f"/guilds/{guild}/scheduled-events")).body
     assert event["scheduled_start_time"].startswith("2070-03-30T17:00")
+    async with page.expect_download() as saved:
+        await choose(page, "More options for Game night", "Add to calendar")
+    file = await saved.value
+    assert file.suggested_filename == "Game night.ics"
+    dates_in_file = read_dates((await file.path()).read_bytes().decode(), MID_APRIL_2070_S)
+    starts = [f"{datetime.fromtimestamp(start, UTC):%d %H}" for start, _ in dates_in_file]
+    assert starts == ["30 17", "07 18", "13 17"]
     await choose(page, "More options for Game night", "Start now")
     await expect(events.get_by_role("button", name="Join")).to_be_visible()
 
@@ -73,6 +90,33 @@ async def test_a_series_is_planned_attended_and_started(
     await page.keyboard.press("Escape")
     await expect(page.get_by_role("button", name="Game night Live")).to_be_visible()
     assert [fault for fault in ann.faults if "status of 400" not in fault] == []
+
+
+@scenario
+async def test_a_calendar_is_subscribed_to_and_reset(
+    server: Server, browser: Browser, clients: Callable[[str], Client]
+) -> None:
+    guild = (await clients("ann").get("/users/@me/guilds")).body[0]["id"]
+    event = (await clients("ann").post(f"/guilds/{guild}/scheduled-events", PICNIC)).body
+    path, clipboard = f"/events/{guild}/{event['id']}", ["clipboard-read", "clipboard-write"]
+    ann = await WebUser.open(browser, server, "ann", path=path, permissions=clipboard)
+    page = ann.page
+    await page.get_by_role("dialog", name="Events").get_by_role("button", name="Back").click()
+    await choose(page, "Subscribe", "Copy secret address")
+    await expect(page.get_by_text("Copied")).to_be_visible()
+    address = await page.evaluate("navigator.clipboard.readText()")
+
+    reply = await page.request.get(address)
+    assert reply.headers["content-type"] == "text/calendar; charset=utf-8"
+    assert [entry.summary.value for entry in parse_events(await reply.text())] == ["Picnic"]
+    known = {"If-None-Match": reply.headers["etag"]}
+    assert (await page.request.get(address, headers=known)).status == 304
+
+    await choose(page, "Subscribe", "Reset address")
+    question = page.get_by_role("dialog", name="Reset your calendar address?")
+    await question.get_by_role("button", name="Reset address").click()
+    await expect(question).to_be_hidden()
+    assert (await page.request.get(address, headers=known)).status == 404
 
 
 @scenario

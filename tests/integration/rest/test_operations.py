@@ -178,6 +178,7 @@ COMMANDS = {
 
 INTERNAL = {
     "apply_import_step",
+    "list_calendar_entries",
     "clear_leader_search",
     "close_import_source",
     "compact_leader",

@@ -174,6 +174,10 @@ class Planted:
 
         probes[Access.USERNAME] = is_renamed
 
+        path = (await self.call(token, "get_or_create_calendar_address"))["path"]
+        calendar = {"calendar_token": path.split("/")[-2]}
+        probes[Access.CALENDAR] = lambda: app.call("download_calendar", 0, **calendar)
+
         channel = {"channel_id": TEXT}
         invite = await self.call(token, "create_channel_invite", {"max_age": 0}, **channel)
         who = await app.entry.tokens.authenticate(token)

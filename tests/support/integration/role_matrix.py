@@ -649,6 +649,12 @@ async def an_event(app: RoleMatrixEnv) -> dict[str, Any]:
     return {"guild_scheduled_event_id": created["id"]}
 
 
+async def a_calendar(app: RoleMatrixEnv) -> dict[str, Any]:
+    await an_event(app)
+    address = await app.do("PUT", "/users/@me/calendar")
+    return {"calendar_token": address["path"].split("/")[-2]}
+
+
 async def an_exception(app: RoleMatrixEnv) -> dict[str, Any]:
     at = await an_event(app)
     path = OPERATIONS["create_guild_scheduled_event_exception"].path
@@ -1215,6 +1221,10 @@ REST: dict[str, Row] = {
     ),
     "count_guild_scheduled_event_users": Row(in_guild(200, 200), prepare=an_event),
     "list_guild_scheduled_event_exception_users": Row(in_guild(200, 200), prepare=an_exception),
+    "download_scheduled_event": Row(in_guild(200, 200), prepare=an_event),
+    "get_or_create_calendar_address": Row(people(200)),
+    "delete_calendar_address": Row(people(204)),
+    "download_calendar": Row(dict.fromkeys(ROLES, 200), prepare=a_calendar),
     "list_scheduled_event_occurrences": Row(in_guild(200, 200), prepare=an_event),
     "attend_scheduled_event": Row(in_guild(200, 200) | {"bot": 20001}, prepare=an_event),
     "leave_scheduled_event": Row(in_guild(204, 204), prepare=an_event),

@@ -24,6 +24,7 @@ for folder in map(pathlib.Path, sys.path[1:]):
             importlib.import_module(".".join(parts))
 import aiosmtplib, asyncssh, joserfc.jwt, pywebpush, redis.asyncio, segno, tinytag, webauthn
 import markdown_it, sqlite_utils, w3lib.encoding, hearth.store.feeds, hearth.net.outbound.upnp
+import hearth.core.community.scheduled_events.ical
 sqlite_utils.Database(memory=True).table_names()
 zoneinfo.ZoneInfo("Europe/Berlin")
 print(len(ssl.create_default_context().get_ca_certs()))

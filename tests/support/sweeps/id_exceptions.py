@@ -29,6 +29,7 @@ NOT_SWEPT = {
     r"(call_in_console|put_import_piece) \S+": "Operators have access to the whole server.",
     r"(check_ended_session|check_reset_link|verify_email|reset_password|\w+_voice_remote\w*)"
     r" body.(code|token)"
+    r"|download_calendar path.calendar_token"
     r"|download_guild_export path.ticket": "It is the credential, and identifies its owner.",
     r"(check|claim)_login_code body.code": "It is the credential, and identifies its owner.",
     r"(\w+_with_\w+|link_identity|(en|dis)able_totp|create_console_proof) body.(code|ticket)": (

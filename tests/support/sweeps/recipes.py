@@ -297,6 +297,12 @@ async def indexed(tenant: Tenant) -> Any:
     return await tenant.get("channel")
 
 
+async def calendar(tenant: Tenant) -> str:
+    """Return the secret of the user's calendar, which has an event."""
+    address = await tenant.call("get_or_create_calendar_address", given="event")
+    return address["path"].split("/")[-2]
+
+
 def joined(kind: str, channel: str) -> Recipe:
     """Return a recipe for a user who is connected to a channel."""
     return after(kind, "request_voice_state", {"channel_id": channel}, by=kind, **IN_GUILD)
@@ -402,6 +408,7 @@ RECIPES |= {
     "on_stage": joined("user", "{stage}"),
     "live_stage": after("stage", "create_stage_instance", {"channel_id": "{stage}"}),
     "event": result("create_guild_scheduled_event", NAMED | IN_VOICE),
+    "calendar": calendar,
     "external_event": result("create_guild_scheduled_event", NAMED),
     "stage_event": result(
         "create_guild_scheduled_event", IN_VOICE | {"entity_type": 1, "channel_id": "{stage}"}

@@ -15,6 +15,7 @@ PLACEHOLDER = re.compile(r"{([a-z_]+)(?:\.(\w+))?}")
 
 PATH_DEFAULTS = {
     "answer_id": "1",
+    "calendar_token": "{calendar}",
     "code": "{invite.code}",
     "emoji_name": "👍",
     "guild_scheduled_event_exception_id": "{exception}",

@@ -284,6 +284,7 @@ add("(create|update)_guild_scheduled_event", IN_VOICE)
 add("(get|delete)_guild_scheduled_event")
 # Without a channel to check, only the guild's ID protects an event.
 add("(get|update|delete)_guild_scheduled_event", guild_scheduled_event_id="{external_event}")
+add("delete_calendar_address", given="calendar")
 add("update_voice_channel_status", channel_id="{voice}")
 add("update_temporary_channel", {"locked": True}, channel_id="{voice_room}")
 add("get_self_voice_state", given="connected")

@@ -55,6 +55,7 @@ KEPT = {
         "UPDATE login_codes SET token = x'01'",
     ],
     "recovery keys": [f"INSERT INTO links VALUES (x'01', 'recovery', {ANN}, 1)"],
+    "calendar addresses": [f"INSERT INTO links VALUES (x'02', 'calendar', {ANN}, 1)"],
     "device removals": ["DELETE FROM devices", "DELETE FROM voice_remotes"],
     "authorized applications": [
         "DELETE FROM authorizations",

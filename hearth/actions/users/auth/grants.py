@@ -19,7 +19,7 @@ from hearth.core.errors import ROUTE_NOT_FOUND, ApiError
 from hearth.core.ids import created_ms, first_id
 from hearth.core.serialization import timestamp
 from hearth.core.users.auth.access import RECENT_MS, SETTLE_MS, Access, is_from_signup, is_recent
-from hearth.core.users.auth.models import RECOVERY_KEY_KIND
+from hearth.core.users.auth.models import CALENDAR_KIND, RECOVERY_KEY_KIND
 from hearth.core.users.auth.security import ItemType, ReviewItem, SecurityEvent, SecurityEventType
 from hearth.core.users.models import Application
 from hearth.runtime.outbox import Step
@@ -56,6 +56,7 @@ _GUILD_ACCESS = Access.WEBHOOK, Access.INVITE, Access.INSTALLED_BOT
 
 _ADDED_BY: dict[Access, tuple[SecurityEventType, ...]] = {
     Access.AUTHORIZATION: ("app_authorized",),
+    Access.CALENDAR: ("calendar_address_viewed",),
     Access.RECOVERY_KEY: ("recovery_key_created", "secured"),
     Access.PASSKEY: ("passkey_added",),
     Access.IDENTITY: ("identity_added",),
@@ -72,6 +73,7 @@ _LINK_KINDS = {
     Access.EMAILED_RESET_LINK: EMAIL_RESET_KIND,
     Access.OPERATOR_RESET_LINK: OPERATOR_RESET_KIND,
     Access.RECOVERY_KEY: RECOVERY_KEY_KIND,
+    Access.CALENDAR: CALENDAR_KIND,
 }
 
 
@@ -199,7 +201,8 @@ def _apply_history(grant: Grant, changes: list[SecurityEvent]) -> None:
         # Entries of earlier versions don't name their method, so each may be about any.
         grant.session_ids = {row.session_id for row in events}
         return
-    if grant.access is not Access.AUTHORIZATION:  # Only there do earlier tokens stay valid.
+    # Only with these does an earlier session's secret stay valid.
+    if grant.access not in (Access.AUTHORIZATION, Access.CALENDAR):
         events = events[-1:]
     grant.session_ids = {row.session_id for row in events}
     if grant.access is not Access.EMAIL:  # An address counts from its confirmation.
@@ -213,7 +216,7 @@ async def _load(runtime: Runtime, user_id: int, access: Access) -> list[Grant]:
             return await _load_authorizations(runtime, user_id)
         case Access.CONSOLE_LINK:
             return [Grant(access=access, rows=[*await links_created_by(runtime, user_id)])]
-        case Access.EMAILED_RESET_LINK | Access.OPERATOR_RESET_LINK | Access.RECOVERY_KEY:
+        case _ if access in _LINK_KINDS:
             return [
                 Grant(access=access, rows=[row], added_at_ms=max(row.expires_at_ms - KEY_TTL_MS, 0))
                 for row in await metadata.list_links_by_user(user_id)

@@ -32,6 +32,7 @@ class Access(Enum):
     EXPORT_LINK = "Download links of community exports"
     SCHEDULED_MESSAGE = "Scheduled messages"
     AUTHORIZATION = "Authorized applications"
+    CALENDAR = "Calendar address"
     CONSOLE_LINK = "Links that the user made as an operator"
     EMAILED_RESET_LINK = "Reset links sent by email"
     OPERATOR_RESET_LINK = "Reset links from an operator"
@@ -137,6 +138,7 @@ _ROWS = {
     Access.EXPORT_LINK:         "S S S S S S S S S S S",
     Access.SCHEDULED_MESSAGE:   ". S S S S S S E S S X",
     Access.AUTHORIZATION:       ". T E T E E E E P P X",
+    Access.CALENDAR:            ". T E T E E E E P P X",
     Access.CONSOLE_LINK:        ". E E E E E E E E E E",
     Access.EMAILED_RESET_LINK:  ". E E E E E E E . P X",
     Access.OPERATOR_RESET_LINK: ". . . . E E E E . P X",

@@ -95,6 +95,9 @@ class RecoveryCode(Struct, frozen=True, gc=False, kw_only=True):
 RECOVERY_KEY_KIND = "recovery"
 """Recovery keys are stored as link rows of this kind."""
 
+CALENDAR_KIND = "calendar"
+"""A calendar address works while its link row of this kind exists."""
+
 
 class OneTimeLink(Struct, frozen=True, gc=False, kw_only=True):
     """A single-use link: "claim" creates an operator account, and "reset" sets a password."""

@@ -46,6 +46,7 @@ SecurityEventType = Literal[
     "guild_deleted",
     "operator_action",
     "webhook_urls_viewed",
+    "calendar_address_viewed",
 ]
 
 ItemType = Literal[

@@ -100,7 +100,9 @@ _HEADERS = {
 }
 
 # Link previews obey this file too, so invites, their icons and links to the app stay allowed.
+# So does Google Calendar.
 _ROBOTS = """User-agent: *
+Allow: /api/v10/calendars/
 Disallow: /api/
 Disallow: /archive/*/search
 

@@ -32,6 +32,14 @@ class ScheduledEventQueries(BaseQueries):
             SCHEDULED_EVENTS, f"WHERE {led} AND due_ms <= ? ORDER BY due_ms", wall_ms
         )
 
+    async def guilds_with_open_events(self, user_id: int) -> list[int]:
+        """Return the IDs of a user's guilds that have a scheduled or active event."""
+        source = (
+            "FROM members m WHERE user_id = ? AND EXISTS (SELECT 1 FROM scheduled_events e"
+            " WHERE e.guild_id = m.guild_id AND e.status <= ?) ORDER BY guild_id"
+        )
+        return await self._ids("guild_id", source, user_id, ACTIVE)
+
     async def attendees(
         self,
         event_id: int,

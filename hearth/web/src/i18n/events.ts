@@ -59,6 +59,17 @@ export const events = texts("events", {
       action: "Delete event",
     },
   },
+  calendar: {
+    add: "Add to calendar",
+    subscribe: "Subscribe",
+    open: "Open in calendar app",
+    openHint: "Shows the events of all your communities, and keeps them up to date.",
+    copy: "Copy secret address",
+    copyHint: "For Google Calendar and other apps. Anyone who has it can read your events.",
+    reset: "Reset address",
+    resetTitle: "Reset your calendar address?",
+    resetText: "Calendars that use the old address stop updating. Subscribe again to get a new one.",
+  },
   dates: {
     title: "Upcoming dates",
     move: "Reschedule this date",

@@ -37,6 +37,7 @@ export const securityEvents = texts("securityEvents", {
     app_changed: "Application changed",
     app_url_added: "URL added to an application",
     webhook_urls_viewed: "Webhook URLs viewed",
+    calendar_address_viewed: "Calendar address viewed",
     operator_action: "Changed by an operator",
   },
   logins: {

@@ -132,6 +132,7 @@ ROUTES = {
     Access.EMAILED_RESET_LINK: "check_reset_link reset_password",
     Access.CONSOLE_LINK: "check_claim_link register register_with_passkey register_with_sso",
     Access.EXPORT_LINK: "download_guild_export",
+    Access.CALENDAR: "download_calendar",
     Access.AUTHORIZATION: "create_oauth2_token revoke_oauth2_token",
     Access.VOICE_REMOTE: """
         pair_voice_remote send_voice_remote_signal get_voice_remote_status set_voice_remote_activity

@@ -63,6 +63,7 @@ async def test_every_new_way_in_is_an_alert(app, box, club, monkeypatch):
     assert [row["type"] for row in events if not row["alert"]] == [
         "bot_added",
         "webhook_urls_viewed",
+        "calendar_address_viewed",
     ]
     assert [(row["type"], row["detail"]) for row in reversed(events) if row["alert"]] == [
         ("backup_codes_created", None),

@@ -1,7 +1,11 @@
 // Actions on scheduled events: plan them, attend them, and change single dates of a series.
 import { request } from "../../api/client.ts";
+import { download } from "../../api/download.ts";
+import type { CalendarAddressObject } from "../../core/api/schema.ts";
 import type { Occurrence, Planned } from "../../core/community/planned.ts";
 import type { Id, User } from "../../core/api/types.ts";
+import { publicOrigin } from "../../store/shell/origins.ts";
+import { token } from "../../store/users/session.ts";
 import { learn } from "../../store/users/users.ts";
 
 const pathOf = (event: Planned) => `/guilds/${event.guild_id}/scheduled-events/${event.id}`;
@@ -42,6 +46,20 @@ export function listDates(event: Planned): Promise<Occurrence[]> {
 
 export async function attendDate(event: Planned, date: Occurrence, on: boolean): Promise<void> {
   await request("PUT", `${pathOf(event)}/${date.event_exception_id}/users/@me`, { body: { response: Number(on) } });
+}
+
+export function downloadEvent(event: Planned): Promise<Blob> {
+  return download(`/api/v10${pathOf(event)}/event.ics`, token() ?? "");
+}
+
+/** Return the secret URL of the user's calendar. */
+export async function loadCalendarAddress(): Promise<string> {
+  const { path } = await request<CalendarAddressObject>("PUT", "/users/@me/calendar");
+  return publicOrigin() + path;
+}
+
+export async function resetCalendarAddress(): Promise<void> {
+  await request("DELETE", "/users/@me/calendar");
 }
 
 /** Move or cancel one date. With null, the date follows its series again. */

@@ -148,6 +148,8 @@ export type BulkDelete = { messages: Array<string | number>; any_age?: boolean }
 
 export type Button = { id?: number | null; style: 1 | 2 | 3 | 4 | 5 | 6; custom_id?: string | null; label?: string | null; emoji?: ComponentEmoji | null; url?: string | null; sku_id?: string | number | null; disabled?: boolean | null; type: 2 };
 
+export type CalendarAddressObject = { path: string };
+
 export type CallPatch = { region?: string | null };
 
 export type CallRecordObject = { participants: Array<string>; ended_timestamp: string | null };

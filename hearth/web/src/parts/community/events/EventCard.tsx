@@ -1,7 +1,7 @@
 // One event: its time, place and description, and what the person can do with it.
 import { createSignal, type JSX, Show } from "solid-js";
 import { createInvite } from "../../../actions/guilds/guilds.ts";
-import { attend, changeEvent, deleteEvent } from "../../../actions/community/planned.ts";
+import { attend, changeEvent, deleteEvent, downloadEvent } from "../../../actions/community/planned.ts";
 import { join } from "../../../actions/voice/voice.ts";
 import { coverUrl, type Planned, Status } from "../../../core/community/planned.ts";
 import { events as text } from "../../../i18n/events.ts";
@@ -15,6 +15,7 @@ import { below, Menu, type MenuItem, type Spot } from "../../../ui/Menu.tsx";
 import { navigate } from "../../../ui/router.ts";
 import { attempt } from "../../../ui/toast.tsx";
 import { confirm } from "../../shell/dialogs.ts";
+import { saveFile } from "../../shell/saveFile.ts";
 import { Markdown } from "../../messages/markup/Markdown.tsx";
 import styles from "./Events.module.css";
 import { describeRule } from "./rhythms.ts";
@@ -23,14 +24,26 @@ import { answer, iconOf, mayChange, placeOf, whenOf } from "./words.ts";
 const WEEK_S = 604_800;
 
 /** A `whole` card has the full description, and no button for the details. */
-export function EventCard(props: { event: Planned; whole: boolean; reload: () => Promise<void>; onOpen: () => void; onEdit: () => void; onLeave: () => void }): JSX.Element {
+export function EventCard(props: {
+  event: Planned;
+  whole: boolean;
+  reload: () => Promise<void>;
+  onOpen: () => void;
+  onEdit: () => void;
+  onLeave: () => void;
+}): JSX.Element {
   const { event } = props;
   const [menu, setMenu] = createSignal<Spot | null>(null);
   const running = () => event.status === Status.ACTIVE;
   const channel = () => channels[event.channel_id ?? ""];
   const run = (work: () => Promise<unknown>) => void attempt(work).then(props.reload);
   const ask = (words: typeof text.ask.delete, work: () => Promise<unknown>) =>
-    confirm({ title: words.title({ name: event.name }), text: words.text, action: words.action, run: () => work().then(props.reload) });
+    confirm({
+      title: words.title({ name: event.name }),
+      text: words.text,
+      action: words.action,
+      run: () => work().then(props.reload),
+    });
   const enter = () => {
     const there = channel();
     if (!there) return;
@@ -38,23 +51,48 @@ export function EventCard(props: { event: Planned; whole: boolean; reload: () =>
     join(there);
     props.onLeave();
   };
-  const door = () => [channel(), ...channelTree(event.guild_id).flatMap((branch) => branch.channels)].find((one) => isWritten(one) && may(one, "CREATE_INSTANT_INVITE"));
+  const door = () =>
+    [channel(), ...channelTree(event.guild_id).flatMap((branch) => branch.channels)].find(
+      (one) => isWritten(one) && may(one, "CREATE_INSTANT_INVITE"),
+    );
   const createLink = async (channelId: string) => {
     const { code } = await createInvite(channelId, { max_age: WEEK_S, max_uses: 0 });
     return `${publicOrigin()}/invite/${code}?event=${event.id}`;
   };
   const items = (): MenuItem[] => {
-    const list: MenuItem[] = [{ text: text.copyLink, icon: "link", run: () => void copy(`${publicOrigin()}/events/${event.guild_id}/${event.id}`) }];
+    const list: MenuItem[] = [
+      { text: text.copyLink, icon: "link", run: () => void copy(`${publicOrigin()}/events/${event.guild_id}/${event.id}`) },
+    ];
     const entrance = door();
-    if (entrance) list.push({ text: text.copyInvite, icon: "mail", run: () => void attempt(() => copy(createLink(entrance.id))) });
+    if (entrance)
+      list.push({ text: text.copyInvite, icon: "mail", run: () => void attempt(() => copy(createLink(entrance.id))) });
+    list.push({
+      text: text.calendar.add,
+      icon: "calendar",
+      run: () => void attempt(async () => saveFile(await downloadEvent(event), `${event.name}.ics`)),
+    });
     if (!mayChange(event)) return list;
     list.push({ text: text.edit, icon: "pencil", apart: true, run: props.onEdit });
-    if (running()) list.push({ text: text.end, icon: "stop", run: () => ask(text.ask.end, () => changeEvent(event, { status: Status.COMPLETED })) });
+    if (running())
+      list.push({
+        text: text.end,
+        icon: "stop",
+        run: () => ask(text.ask.end, () => changeEvent(event, { status: Status.COMPLETED })),
+      });
     else list.push({ text: text.start, icon: "play", run: () => run(() => changeEvent(event, { status: Status.ACTIVE })) });
     const last = running()
       ? () => ask(text.ask.delete, () => deleteEvent(event))
-      : () => ask(event.recurrence_rule ? text.ask.cancelSeries : text.ask.cancel, () => changeEvent(event, { status: Status.CANCELED }));
-    list.push({ text: running() ? text.ask.delete.action : event.recurrence_rule ? text.ask.cancelSeries.action : text.ask.cancel.action, icon: "trash", bad: true, apart: true, run: last });
+      : () =>
+          ask(event.recurrence_rule ? text.ask.cancelSeries : text.ask.cancel, () =>
+            changeEvent(event, { status: Status.CANCELED }),
+          );
+    list.push({
+      text: running() ? text.ask.delete.action : event.recurrence_rule ? text.ask.cancelSeries.action : text.ask.cancel.action,
+      icon: "trash",
+      bad: true,
+      apart: true,
+      run: last,
+    });
     return list;
   };
   return (
@@ -65,10 +103,14 @@ export function EventCard(props: { event: Planned; whole: boolean; reload: () =>
           <span class={styles.live}>{shell.channels.live}</span>
         </Show>
         <time datetime={event.scheduled_start_time}>{whenOf(event)}</time>
-        <Show when={event.recurrence_rule}>{(rule) => <span class="soft">{describeRule(rule(), new Date(event.scheduled_start_time))}</span>}</Show>
+        <Show when={event.recurrence_rule}>
+          {(rule) => <span class="soft">{describeRule(rule(), new Date(event.scheduled_start_time))}</span>}
+        </Show>
       </p>
       <h3 dir="auto">{event.name}</h3>
-      <Show when={event.description}>{(about) => <Markdown text={about()} guildId={event.guild_id} class={props.whole ? undefined : styles.brief} />}</Show>
+      <Show when={event.description}>
+        {(about) => <Markdown text={about()} guildId={event.guild_id} class={props.whole ? undefined : styles.brief} />}
+      </Show>
       <div class={styles.foot}>
         <p class={styles.facts}>
           <span>
@@ -84,7 +126,12 @@ export function EventCard(props: { event: Planned; whole: boolean; reload: () =>
               {text.join}
             </Button>
           </Show>
-          <Button class={styles.attend} icon={event.user_rsvp ? "check" : "bell"} aria-pressed={!!event.user_rsvp} onClick={() => run(() => answer(event, () => attend(event, !event.user_rsvp)))}>
+          <Button
+            class={styles.attend}
+            icon={event.user_rsvp ? "check" : "bell"}
+            aria-pressed={!!event.user_rsvp}
+            onClick={() => run(() => answer(event, () => attend(event, !event.user_rsvp)))}
+          >
             {event.user_rsvp ? text.attending : text.attend}
           </Button>
           <Show when={!props.whole}>
@@ -92,7 +139,13 @@ export function EventCard(props: { event: Planned; whole: boolean; reload: () =>
               {text.details}
             </Button>
           </Show>
-          <IconButton icon="dots" label={text.more({ name: event.name })} aria-haspopup="menu" aria-expanded={menu() !== null} onClick={(click) => setMenu(below(click.currentTarget))} />
+          <IconButton
+            icon="dots"
+            label={text.more({ name: event.name })}
+            aria-haspopup="menu"
+            aria-expanded={menu() !== null}
+            onClick={(click) => setMenu(below(click.currentTarget))}
+          />
         </div>
       </div>
       <Show when={menu()}>{(at) => <Menu label={event.name} at={at()} items={items()} onClose={() => setMenu(null)} />}</Show>

@@ -16,6 +16,7 @@ import { calm } from "../../../ui/loaded.ts";
 import { Details } from "./Details.tsx";
 import { EventCard } from "./EventCard.tsx";
 import { EventForm } from "./EventForm.tsx";
+import { Subscribe } from "./Subscribe.tsx";
 import { createLoadReporter } from "../../../ui/loading/failures.ts";
 import styles from "./Events.module.css";
 import { GradualFor } from "../../../ui/Gradual.tsx";
@@ -52,7 +53,14 @@ export function Events(props: { guildId: Id; eventId?: Id; create?: boolean; onC
   const open = () => list.find((one) => one.id === openId());
   const mayCreate = () => mayIn(guildId, "CREATE_EVENTS") || mayIn(guildId, "MANAGE_EVENTS");
   const card = (event: Planned, whole = false) => (
-    <EventCard event={event} whole={whole} reload={reload} onOpen={() => setOpenId(event.id)} onEdit={() => setForm({ event })} onLeave={props.onClose} />
+    <EventCard
+      event={event}
+      whole={whole}
+      reload={reload}
+      onOpen={() => setOpenId(event.id)}
+      onEdit={() => setForm({ event })}
+      onLeave={props.onClose}
+    />
   );
   return (
     <>
@@ -63,10 +71,13 @@ export function Events(props: { guildId: Id; eventId?: Id; create?: boolean; onC
         onClose={props.onClose}
         onBack={open() ? () => setOpenId() : undefined}
         actions={
-          <Show when={!open() && mayCreate()}>
-            <Button kind="primary" icon="plus" onClick={() => setForm({})}>
-              {text.create}
-            </Button>
+          <Show when={!open()}>
+            <Subscribe />
+            <Show when={mayCreate()}>
+              <Button kind="primary" icon="plus" onClick={() => setForm({})}>
+                {text.create}
+              </Button>
+            </Show>
           </Show>
         }
       >
@@ -90,7 +101,8 @@ export function Events(props: { guildId: Id; eventId?: Id; create?: boolean; onC
             </p>
           </Show>
           <GradualFor
-            each={list} step={20}
+            each={list}
+            step={20}
             fallback={
               <div class={styles.none}>
                 <Icon name="calendar" size={40} />
@@ -103,7 +115,14 @@ export function Events(props: { guildId: Id; eventId?: Id; create?: boolean; onC
         </Show>
       </Dialog>
       <Show when={form()} keyed>
-        {({ event }) => <EventForm guildId={guildId} event={event} onSaved={() => void (setForm(null), reload())} onClose={() => setForm(null)} />}
+        {({ event }) => (
+          <EventForm
+            guildId={guildId}
+            event={event}
+            onSaved={() => void (setForm(null), reload())}
+            onClose={() => setForm(null)}
+          />
+        )}
       </Show>
     </>
   );
