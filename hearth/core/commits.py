@@ -475,6 +475,8 @@ def apply_commit(before: Snapshot, commit: Commit) -> Snapshot:
             table(location[0])[getattr(entity, location[1])] = entity
             if isinstance(entity, Recipient):
                 table("members")[entity.user_id] = as_member(entity)
+            elif isinstance(entity, Member) and entity.is_guest:
+                table("guests")[entity.user_id] = entity
     for entity in commit.delete:
         location = SNAPSHOT_TABLES.get(type(entity))
         # A deleted user may still be the author of messages, so their object stays.
@@ -482,6 +484,8 @@ def apply_commit(before: Snapshot, commit: Commit) -> Snapshot:
             table(location[0]).pop(getattr(entity, location[1]), None)
             if isinstance(entity, Member):
                 table("presences").pop(entity.user_id, None)
+                if entity.user_id in before.guests:
+                    table("guests").pop(entity.user_id, None)
             elif isinstance(entity, Recipient):
                 table("members").pop(entity.user_id, None)
     if any(type(entity) in THREAD_ENTITY_TYPES for entity in commit.save) or any(

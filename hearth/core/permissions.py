@@ -246,6 +246,19 @@ GROUP_DM_OWNER_PERMISSIONS: Final = GROUP_DM_PERMISSIONS | P.KICK_MEMBERS
 """Permissions of the owner of a group DM, who can remove others."""
 
 
+GUEST_PERMISSIONS: Final = (
+    P.VIEW_CHANNEL
+    | P.CONNECT
+    | P.SPEAK
+    | P.STREAM
+    | P.USE_VAD
+    | P.SEND_MESSAGES
+    | P.ADD_REACTIONS
+    | P.READ_MESSAGE_HISTORY
+)
+"""The most that a guest has in their channel. Their history begins with their arrival."""
+
+
 def permission_names(bits: int) -> list[str]:
     """Return the names of the permissions in `bits`, lowest bit first. Skip unnamed bits."""
     return [name for name, bit in PERMISSION_BITS.items() if bits & bit]
@@ -344,6 +357,11 @@ def resolve_permissions(
     user_id = member.user_id
     if guild is None:
         return _dm_permissions(snapshot, user_id, channel)
+    if member.guest_channel_id is not None:
+        if channel is None or channel.id != member.guest_channel_id:
+            return 0
+        bits = guest_permissions(snapshot, member)
+        return bits & _TIMED_OUT if member.is_read_only(wall_ms) else bits
     guild_id = guild.id
     if user_id == guild.owner_id:
         if trace is not None:
@@ -493,6 +511,23 @@ def resolve_permissions(
                 PermissionStep(PermissionRule.HELD, user_id, 0, ALL_PERMISSIONS & ~retained)
             )
     return bits
+
+
+def guest_permissions(snapshot: Snapshot, guest: Member) -> int:
+    """Return a guest's permissions in their channel, apart from timeouts and holds.
+
+    They have no more than @everyone, or in a channel that is closed to @everyone, than their host.
+    """
+    channel = snapshot.channels.get(guest.guest_channel_id or 0)
+    if channel is None or channel.creates_rooms:  # A lobby would give them another channel.
+        return 0
+    everyone = Member(guild_id=guest.guild_id, user_id=0, joined_at_ms=0)
+    for model in everyone, snapshot.members.get(guest.guest_host_id or 0):
+        if model is not None and not model.is_guest:
+            bits = resolve_permissions(snapshot, model, channel, _AFTER_TIMEOUTS)
+            if bits & _CONNECT:
+                return bits & GUEST_PERMISSIONS
+    return 0
 
 
 def _is_admitted(snapshot: Snapshot, user_id: int, channel: Channel) -> bool:

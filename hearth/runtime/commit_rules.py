@@ -16,6 +16,7 @@ from hearth.core.voice.voice_rooms import derive_voice_rooms, with_moderated_fie
 from hearth.runtime.admissions import greeting_steps
 from hearth.runtime.change import Change
 from hearth.runtime.follow_ups import run_after
+from hearth.runtime.guests import confine_guests
 from hearth.runtime.moderation.notices import notify_affected_users
 from hearth.runtime.moderation.offboarding import offboard
 from hearth.runtime.moderation.role_menus import (
@@ -139,6 +140,7 @@ async def _recheck_bots(runtime: Runtime, change: Change) -> None:
 
 
 COMMIT_RULES: Sequence[Callable[[Runtime, Change], Awaitable[None]]] = (
+    confine_guests,
     limit_overwrites,
     # An undo reverts only what the caller did. The other rules then apply to that revert.
     _record_for_undo,

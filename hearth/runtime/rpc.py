@@ -18,6 +18,7 @@ from hearth.core.errors import ApiError, ErrorRow
 from hearth.core.guilds.channel_table import unpack_channels
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Snapshot
+from hearth.core.guilds.partial import members_required_by
 from hearth.core.messages.files.attachments import Upload
 from hearth.core.operations import (
     OPERATIONS,
@@ -196,6 +197,7 @@ def encode_snapshot(
         return _encode(None)
     if members is not None and snapshot.guild is not None:
         ids = {*members, *(bot.user_id for bot in snapshot.integrations.values())}
+        ids.update(members_required_by(snapshot.guests.values()))
         selected = {id: snapshot.members[id] for id in ids if id in snapshot.members}
         counts = snapshot.member_count, snapshot.online_count
         snapshot = msgspec.structs.replace(snapshot, members=selected, presences={}, counts=counts)

@@ -41,6 +41,7 @@ from hearth.core.commits import (
 from hearth.core.encryption import NONCE_BYTES, seal, seal_ticket
 from hearth.core.errors import SHUTTING_DOWN, STORAGE_FULL, ApiError
 from hearth.core.events.base import Event
+from hearth.core.guilds.member_table import find_guests
 from hearth.core.guilds.models import Guild, Snapshot
 from hearth.core.guilds.partial import borrow_members
 from hearth.core.ids import SnowflakeGenerator
@@ -461,6 +462,7 @@ class Runtime:
         )
         if snapshot is not None and roster is not None:
             snapshot.members, snapshot.summary = roster
+            snapshot.guests = find_guests(roster.members)
             await self.users.load(roster.members)  # The preload lacks those who have changed.
         if snapshot is not None and len(snapshot.users) > USERS_PER_STEP:
             for users in batched(snapshot.users.values(), USERS_PER_STEP):
@@ -580,9 +582,9 @@ class Runtime:
         return self.users.get(user_id)
 
     def cached_account(self, user_id: int) -> User | None:
-        """Like `cached_user`, but exclude imported authors, which are only placeholders."""
+        """Like `cached_user`, but exclude imported authors and guests, whom nobody can contact."""
         user = self.users.get(user_id)
-        return user if user is not None and user.imported_in is None else None
+        return user if user is not None and user.imported_in is None and not user.guest else None
 
     def cached_user_in(self, aggregate_id: int, user_id: int) -> User | None:
         """Like `cached_user`, but return imported authors only in their own guild."""

@@ -19,6 +19,7 @@ from hearth.core.errors import (
     UNKNOWN_CHANNEL,
     UNKNOWN_GUILD,
     UNKNOWN_MEMBER,
+    UNKNOWN_MESSAGE,
     UNKNOWN_USER,
     USERS_ONLY,
     WRONG_CHANNEL_TYPE,
@@ -31,6 +32,7 @@ from hearth.core.guilds.audit_log import AuditAction, AuditEntry
 from hearth.core.guilds.audit_log_access import with_entry_channel
 from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.events import AuditLogEntryCreate
+from hearth.core.guilds.guest_view import GuestView
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Guild, Snapshot
 from hearth.core.guilds.roles import Role
@@ -370,6 +372,11 @@ class GuildScope(Scope):
         channel = self.snapshot.channels.get(channel_id)
         return channel is not None and bool(self.permissions_in(channel) & P.VIEW_CHANNEL)
 
+    def guest_view(self) -> GuestView:
+        """Return what the caller, who is a guest, sees of the guild."""
+        assert self.member is not None
+        return GuestView(self.snapshot, self.member)
+
     def restrict(self, retained: int) -> None:
         """Restrict the caller to the `retained` permissions for the rest of this call."""
         self._permissions = self.permissions & retained
@@ -588,6 +595,10 @@ class MessageScope(ChannelScope):
         member, bits = self.member, self.permissions
         if member and not has_message_access(self.snapshot, member, self.channel, bits):
             raise ApiError(MISSING_ACCESS)
+        if member and self.caller.guest:
+            message_id = self.params.get("message_id")
+            if message_id is not None and int(message_id) < member.first_message_id:
+                raise ApiError(UNKNOWN_MESSAGE)
 
 
 class SystemGuildScope(GuildScope):

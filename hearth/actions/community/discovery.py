@@ -202,7 +202,7 @@ def _cached_snapshot(runtime: Runtime, guild_id: int) -> Snapshot | None:
 
 async def _render_listed_guild(runtime: Runtime, guild: Guild) -> ListedGuildObject:
     snapshot = _cached_snapshot(runtime, guild.id)
-    members = len(snapshot.members) if snapshot else await runtime.metadata.member_count(guild.id)
+    members = snapshot.member_count if snapshot else await runtime.metadata.member_count(guild.id)
     return ListedGuildObject(
         id=str(guild.id),
         name=guild.name,

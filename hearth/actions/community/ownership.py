@@ -83,7 +83,7 @@ def actions_since(actions: Sequence[OwnerAction], user_id: int) -> Sequence[Owne
 
 async def _require_eligible_owner(scope: GuildScope, owner_id: int) -> None:
     """Reject a new owner who isn't a member with an active user account."""
-    if owner_id not in scope.snapshot.members:
+    if owner_id not in scope.snapshot.members or owner_id in scope.snapshot.guests:
         raise ApiError(UNKNOWN_MEMBER)
     if scope.aggregate.user(owner_id).bot:
         raise invalid_form((("owner_id",), "USER_IS_BOT", "A bot cannot own a guild."))

@@ -274,7 +274,9 @@ async def delete_channel_permission_overwrite(scope: ChannelScope, overwrite_id:
     await _commit_change(scope, before, replace(before, overwrites=remaining))
 
 
-@operation("POST", "/channels/{channel_id}/typing", needs=P.SEND_MESSAGES, rate=Rate(5, per=5))
+@operation(
+    "POST", "/channels/{channel_id}/typing", needs=P.SEND_MESSAGES, rate=Rate(5, per=5), guests=True
+)
 async def trigger_typing_indicator(scope: MessageScope) -> None:
     """Show for ten seconds that the caller is typing."""
     if scope.channel.type not in TEXT_CHANNELS:

@@ -254,8 +254,10 @@ def _render_member(scope: GuildScope, member: Member) -> MemberObject:
 async def list_guild_members(scope: GuildScope, query: MembersQuery) -> list[MemberObject]:
     """Return members by ID. Bots need the GUILD_MEMBERS intent."""
     await require_members_intent(scope)
-    user_ids = page_member_ids(scope.snapshot.members, query.after, query.limit)
-    return [_render_member(scope, scope.snapshot.members[user_id]) for user_id in user_ids]
+    members, guests = scope.snapshot.members, scope.snapshot.guests
+    user_ids = page_member_ids(members, query.after, query.limit + len(guests))
+    listed = [user_id for user_id in user_ids if user_id not in guests]
+    return [_render_member(scope, members[user_id]) for user_id in listed[: query.limit]]
 
 
 async def require_members_intent(scope: GuildScope) -> None:
@@ -291,7 +293,7 @@ async def rank_members(scope: GuildScope, text: str, limit: int) -> list[tuple[N
         # A short text matches most members, and ranking takes far longer than this test.
         required = query.required_text(best[-1][0] if len(best) == limit else None)
         for user_id, names in chunk:
-            if required not in names:
+            if required not in names or user_id in scope.snapshot.guests:
                 continue
             if rank := query.rank(scope.aggregate.user(user_id).username, names):
                 insort(best, (rank, user_id))
@@ -317,7 +319,8 @@ async def find_members_by_prefix(scope: GuildScope, prefix: str, limit: int) -> 
             or (user.global_name and fold(user.global_name).startswith(prefix))
             or (traits.nick and fold(traits.nick).startswith(prefix))
         )
-        if is_match and user_id in members:  # Members can leave during the scan.
+        # Members can leave during the scan.
+        if is_match and user_id in members and not traits.guest_channel_id:
             matches.append(members[user_id])
             if len(matches) == limit:
                 break

@@ -48,7 +48,7 @@ async def fetch_roster(scope: GuildScope, query: RosterFetch) -> PackedRoster:
     assert pack is not None
     part = pack(scope.aggregate)
     assert part.segment is not None
-    return PackedRoster([*scope.snapshot.members], part.hash, part.segment)
+    return PackedRoster([*scope.snapshot.listed_members], part.hash, part.segment)
 
 
 @operation()

@@ -164,7 +164,8 @@ class _ExportWriter:
                 )
 
     async def _write_members(self, snapshot: Snapshot) -> None:
-        for page in batched(copy_members(snapshot.members), PAGE_SIZE):
+        members = (member for member in copy_members(snapshot.members) if not member.is_guest)
+        for page in batched(members, PAGE_SIZE):
             await self._load_users(member.user_id for member in page)
             records = [
                 ForeignMember(

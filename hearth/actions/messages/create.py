@@ -111,6 +111,7 @@ _USER_MENTIONS_ONLY = AllowedMentions(parse=["users"])
     needs=P.SEND_MESSAGES,
     rate=Rate(5, per=5),
     files=P.ATTACH_FILES,
+    guests=True,
 )
 async def create_message(scope: MessageScope, body: MessageCreateForm) -> MessageObject:
     """Send a message. It is durably stored before the response is returned."""
@@ -349,7 +350,9 @@ def _resolve_reply(
     if requested.channel_id not in (None, scope.channel.id):
         raise invalid_form(CROSS_CHANNEL_REFERENCE)
     referenced = try_decode_message(scope.runtime.log.get(scope.channel.id, requested.message_id))
-    if referenced is None:
+    if referenced is None or (
+        scope.caller.guest and not scope.guest_view().has_message(referenced)
+    ):
         if requested.fail_if_not_exists is False:
             return None, None
         raise invalid_form(UNKNOWN_REFERENCE)
@@ -377,6 +380,9 @@ async def resolve_mentions(
     replied_to = None if referenced is None or referenced.by_webhook else referenced.author_id
     policy = mention_policy(allowed)
     mentions = parse_mentions(text, policy, scope.snapshot.roles, scope.permissions, replied_to)
+    if scope.caller.guest:  # They neither notify anybody outside the call, nor learn a name.
+        in_call = scope.guest_view().snapshot.members
+        return ParsedMentions(users=tuple(filter(in_call.__contains__, mentions.users)))
     if not mentions.users:
         return mentions
 

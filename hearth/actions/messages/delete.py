@@ -50,9 +50,7 @@ from hearth.runtime.scopes import AuditDraft, ChannelScope, GuildScope, MessageS
 
 # On a crash: a job repeats the step.
 @operation(
-    "DELETE",
-    "/channels/{channel_id}/messages/{message_id}",
-    rate=Rate(5, per=1),
+    "DELETE", "/channels/{channel_id}/messages/{message_id}", rate=Rate(5, per=1), guests=True
 )
 async def delete_message(scope: MessageScope, message_id: int) -> None:
     """Delete your own message, or any message with MANAGE_MESSAGES.

@@ -80,6 +80,7 @@ from hearth.runtime.scopes import ChannelScope, MessageScope
     "/channels/{channel_id}/messages/{message_id}",
     rate=Rate(5, per=5),
     files=P.ATTACH_FILES,
+    guests=True,
 )
 async def update_message(scope: MessageScope, message_id: int, body: MessageEdit) -> MessageObject:
     """Edit your own message, or the text of a page that is shared with your role.

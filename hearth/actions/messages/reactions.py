@@ -47,7 +47,13 @@ REACTION_RATE = Rate(1, per=0.25)
 """Matches Discord's limit, which bots that add several reactions expect."""
 
 
-@operation("PUT", f"{PATH}/{{emoji_name}}/@me", needs=P.READ_MESSAGE_HISTORY, rate=REACTION_RATE)
+@operation(
+    "PUT",
+    f"{PATH}/{{emoji_name}}/@me",
+    needs=P.READ_MESSAGE_HISTORY,
+    rate=REACTION_RATE,
+    guests=True,
+)
 async def add_my_message_reaction(scope: MessageScope, message_id: int, emoji_name: str) -> None:
     """React to a message. The first reaction with an emoji needs ADD_REACTIONS."""
     assert scope.member is not None
@@ -101,7 +107,7 @@ async def add_my_message_reaction(scope: MessageScope, message_id: int, emoji_na
         ) from error
 
 
-@operation("DELETE", f"{PATH}/{{emoji_name}}/@me", rate=REACTION_RATE)
+@operation("DELETE", f"{PATH}/{{emoji_name}}/@me", rate=REACTION_RATE, guests=True)
 async def delete_my_message_reaction(scope: MessageScope, message_id: int, emoji_name: str) -> None:
     """Remove your own reaction."""
     await _remove_reaction(scope, message_id, emoji_name, scope.caller.user_id)
@@ -117,7 +123,9 @@ async def delete_user_message_reaction(
     await _remove_reaction(scope, message_id, emoji_name, user_id)
 
 
-@operation("GET", f"{PATH}/{{emoji_name}}", needs=P.READ_MESSAGE_HISTORY, runs_on="any_worker")
+@operation(
+    "GET", f"{PATH}/{{emoji_name}}", needs=P.READ_MESSAGE_HISTORY, runs_on="any_worker", guests=True
+)
 async def list_message_reactions_by_emoji(
     scope: MessageScope, message_id: int, emoji_name: str, query: ReactionsQuery
 ) -> list[UserObject]:
@@ -200,6 +208,8 @@ def _parse_emoji(scope: ChannelScope, text: str) -> ReactionEmoji:
 async def usable_emoji(scope: ChannelScope, emoji_id: int) -> ReactionEmoji:
     """Return a custom emoji if the caller may use it here; raise 10014 otherwise."""
     assert scope.member is not None
+    if scope.caller.guest:
+        raise ApiError(UNKNOWN_EMOJI)
     emoji = scope.snapshot.emojis.get(emoji_id)
     roles = scope.member.roles
     if emoji is None:

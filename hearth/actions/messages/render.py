@@ -129,7 +129,8 @@ async def try_fetch_message(runtime: Runtime, channel_id: int, message_id: int) 
 async def fetch_message(scope: ChannelScope, message_id: int) -> Message:
     """Return a message of the channel, or raise 10008. This works on any worker."""
     for message in await fetch_messages(scope, [message_id]):
-        return message
+        if not scope.caller.guest or scope.guest_view().has_message(message):
+            return message
     raise ApiError(UNKNOWN_MESSAGE)
 
 
@@ -211,7 +212,7 @@ async def render_messages(
     """
     runtime = scope.runtime
     ids: list[int] = []
-    is_unrestricted = can_read_content(scope) and not _lacks_history(scope)
+    is_unrestricted = can_read_content(scope) and not (_lacks_history(scope) or scope.caller.guest)
     for message in messages:
         ids.append(message.id)
         if message.reference is not None:
@@ -282,6 +283,8 @@ def render_message(
     `full_content`, the content is omitted unless the message concerns the caller.
     """
     user, caller_id = scope.runtime.user, scope.caller.user_id
+    if scope.caller.guest:
+        message, referenced = scope.guest_view().reduce_message(message, referenced)
     other: MessageObject | UnsetType | None = UNSET
     restricted = _lacks_history(scope)
     if message.shows_referenced and not restricted:
@@ -332,7 +335,8 @@ def _add_marks(
     scope: GuildScope, message: Message, rendered: MessageObject, attached: MessageMarks | None
 ) -> MessageObject:
     """Add the pin, the reactions with their roles, and the votes of a message, if it has any."""
-    rendered.reaction_roles = reaction_role_objects(scope.snapshot, message.id)
+    if not scope.caller.guest:
+        rendered.reaction_roles = reaction_role_objects(scope.snapshot, message.id)
     if attached is None:
         return rendered
     if message.poll is not None and rendered.poll:

@@ -155,6 +155,8 @@ async def filter_members(
     members = copy_members(scope.snapshot.members)
     remaining = reversed(members) if backwards else iter(members)
     for batch in batched(remaining, SEARCH_BATCH_SIZE):
+        if scope.snapshot.guests:
+            batch = [member for member in batch if not member.is_guest]
         for member_filter in filters:
             batch = member_filter(batch)
         yield batch

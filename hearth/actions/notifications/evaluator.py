@@ -46,7 +46,7 @@ class NotificationEvaluator:
         if snapshot is None or snapshot.guild is None or visibility is None:
             return 0
         member = snapshot.members.get(user_id)
-        if member is None:
+        if member is None or member.is_guest:
             return 0
         if self._views is not visibility:
             self._views, self._access = visibility, {}

@@ -39,7 +39,7 @@ def server_config_object(settings: RuntimeSettings) -> ServerConfigObject:
     )
 
 
-@operation("GET", "/users/@me/server-config", runs_on="any_worker", extension=True)
+@operation("GET", "/users/@me/server-config", runs_on="any_worker", extension=True, guests=True)
 async def get_server_config(scope: HumanScope) -> ServerConfigObject:
     """Return the operator's settings for clients. A restart can change them without an event."""
     return server_config_object(scope.runtime.settings)

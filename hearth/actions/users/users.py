@@ -351,7 +351,7 @@ async def get_user_profile(scope: HumanScope, user_id: int, query: ProfileQuery)
     """
     runtime, caller_id = scope.runtime, scope.caller.user_id
     await runtime.load_users([user_id])
-    user = runtime.cached_account(user_id)
+    user = runtime.cached_user_in(scope.aggregate.id, user_id)
     if user is None:
         raise ApiError(UNKNOWN_USER)
     own_ids = set(await runtime.metadata.user_guild_ids(caller_id))

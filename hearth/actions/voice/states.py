@@ -84,7 +84,7 @@ def _get_voice_channel(scope: GuildScope, channel_id: int) -> tuple[Channel, int
     return channel, permissions
 
 
-@operation(op=4, rate=Rate(60, per=60), lock="call")
+@operation(op=4, rate=Rate(60, per=60), lock="call", guests=True)
 async def request_voice_state(scope: GuildScope, body: UpdateVoiceState) -> None:
     """Join a voice channel, move to another one, leave voice, or change your own flags.
 

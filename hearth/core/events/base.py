@@ -65,6 +65,9 @@ CONTENT_INTENT = int(Intent.MESSAGE_CONTENT)
 USER_INTENTS = NO_INTENT_REQUIRED | USERS_ONLY_INTENT | ALL_INTENTS
 """The intents of a user's session."""
 
+GUEST_INTENTS = 0
+"""The intents of a guest's session. Only `Event.guests` lets an event reach it."""
+
 
 class EventContext(Protocol):
     """The data that an event is encoded with: the guild's snapshot and the loaded users."""

@@ -135,7 +135,7 @@ class GuildMemberAdd(_MemberEvent):
         return member_object(self.member, context.user(self.member.user_id), in_event=True)
 
 
-@event("GUILD_MEMBER_UPDATE", intent=Intent.GUILD_MEMBERS, small=True, own=True)
+@event("GUILD_MEMBER_UPDATE", intent=Intent.GUILD_MEMBERS, small=True, own=True, guests=True)
 class GuildMemberUpdate(GuildMemberAdd):
     """A member's roles, name or timeout changed."""
 

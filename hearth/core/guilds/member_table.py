@@ -41,6 +41,9 @@ class MemberTraits(Protocol):
     @property
     def holds(self) -> int: ...
 
+    @property
+    def guest_channel_id(self) -> int | None: ...
+
 
 class MemberTable(MutableMapping[int, Member]):
     """Members by user ID, in the order of a dict. A lookup unpacks a member until `prune`."""
@@ -259,6 +262,11 @@ def with_role_or_nick(members: Mapping[int, Member]) -> Iterator[Member]:
     copy = members.copy() if isinstance(members, MemberTable) else dict(members)
     user_ids = (id for id, traits in scan_traits(copy) if traits.roles or traits.nick)
     return filter(None, (peek_member(copy, id) for id in user_ids))
+
+
+def find_guests(members: Mapping[int, Member]) -> dict[int, Member]:
+    """Return the members who are guests."""
+    return {id: members[id] for id, traits in scan_traits(members) if traits.guest_channel_id}
 
 
 def peek_member(members: Mapping[int, Member], user_id: int) -> Member | None:

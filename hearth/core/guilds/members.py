@@ -7,6 +7,7 @@ from typing import Annotated, Final
 from msgspec import UNSET, Meta, Struct, UnsetType
 
 from hearth.core.guilds.display_names import name_limits
+from hearth.core.ids import raw_id
 from hearth.core.serialization import (
     Bits,
     Form,
@@ -72,6 +73,11 @@ class Member(Struct, frozen=True, gc=False, kw_only=True):
     def is_guest(self) -> bool:
         """Whether the member is confined to one voice channel."""
         return self.guest_channel_id is not None
+
+    @property
+    def first_message_id(self) -> int:
+        """The lowest ID that a guest may read. IDs can be ahead of the clock, so theirs counts."""
+        return max(self.user_id, raw_id(self.joined_at_ms))
 
     @property
     def public_flags(self) -> int:

@@ -161,6 +161,8 @@ class Snapshot(Struct, kw_only=True):
     """`member_count` and `online_count` of another leader's guild, in a copy with few members."""
     role_menus: dict[int, RoleMenu] = {}
     """By the ID of the message."""
+    guests: dict[int, Member] = {}
+    """Those of `members` who are guests. Lists and counts leave them out."""
 
     @classmethod
     def of_dm(cls, dm: DmChannel, users: Iterable[User]) -> "Snapshot":
@@ -177,10 +179,17 @@ class Snapshot(Struct, kw_only=True):
 
     @property
     def member_count(self) -> int:
-        """The number of members, including those that a partial replica lacks."""
+        """The number of members without guests, including those that a partial replica lacks."""
         if self.summary is not None:
-            return self.summary.count
-        return len(self.members) if self.counts is None else self.counts[0]
+            return self.summary.count - len(self.guests)
+        return len(self.members) - len(self.guests) if self.counts is None else self.counts[0]
+
+    @property
+    def listed_members(self) -> Mapping[int, Member]:
+        """The members without guests. This may copy them, so use it only in a small guild."""
+        if not self.guests:
+            return self.members
+        return {i: member for i, member in self.members.items() if i not in self.guests}
 
     @property
     def online_count(self) -> int:

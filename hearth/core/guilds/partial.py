@@ -81,6 +81,8 @@ def members_required_by(entities: Iterable[object]) -> Iterator[int]:
     for entity in entities:
         if isinstance(entity, Member | VoiceState):
             yield entity.user_id
+            if isinstance(entity, Member) and entity.guest_host_id:
+                yield entity.guest_host_id
         elif isinstance(entity, Integration):
             yield from (entity.bot_id, entity.user_id)
         elif isinstance(entity, ScheduledEvent) and entity.creator_id:
@@ -99,6 +101,7 @@ def required_members(snapshot: Snapshot) -> set[int]:
     """Return the other members that every replica holds, whoever it serves."""
     tables = (
         snapshot.voice_states,
+        snapshot.guests,
         snapshot.integrations,
         snapshot.scheduled_events,
         snapshot.webhooks,

@@ -41,7 +41,7 @@ def _hide_open_poll_results(rendered: MessageObject) -> None:
         rendered.poll.results = UNSET
 
 
-@event("MESSAGE_CREATE", intent=Intent.GUILD_MESSAGES, to="messages", content=True)
+@event("MESSAGE_CREATE", intent=Intent.GUILD_MESSAGES, to="messages", content=True, guests=True)
 class MessageCreate(Event):
     """A message was sent. `nonce` is the value that its author's client sent."""
 
@@ -123,7 +123,7 @@ class MessageCreate(Event):
         return add_event_fields(rendered, guild.id, members.get(message.author_id))
 
 
-@event("MESSAGE_UPDATE", intent=Intent.GUILD_MESSAGES, to="messages", content=True)
+@event("MESSAGE_UPDATE", intent=Intent.GUILD_MESSAGES, to="messages", content=True, guests=True)
 class MessageUpdate(MessageCreate):
     """A message was edited. `d` is the whole message."""
 
@@ -141,7 +141,7 @@ class MessageUpdate(MessageCreate):
         return rendered
 
 
-@event("MESSAGE_DELETE", intent=Intent.GUILD_MESSAGES, to="messages")
+@event("MESSAGE_DELETE", intent=Intent.GUILD_MESSAGES, to="messages", guests=True)
 class MessageDelete(Event):
     """A message was deleted."""
 
@@ -227,7 +227,7 @@ class _ReactionEvent(_MessageEvent):
         }
 
 
-@event("MESSAGE_REACTION_ADD", intent=Intent.GUILD_MESSAGE_REACTIONS, to="messages")
+@event("MESSAGE_REACTION_ADD", intent=Intent.GUILD_MESSAGE_REACTIONS, to="messages", guests=True)
 class ReactionAdd(_ReactionEvent):
     """A user reacted to a message."""
 
@@ -242,17 +242,24 @@ class ReactionAdd(_ReactionEvent):
         return d
 
 
-@event("MESSAGE_REACTION_REMOVE", intent=Intent.GUILD_MESSAGE_REACTIONS, to="messages")
+@event("MESSAGE_REACTION_REMOVE", intent=Intent.GUILD_MESSAGE_REACTIONS, to="messages", guests=True)
 class ReactionRemove(_ReactionEvent):
     """A reaction was removed."""
 
 
-@event("MESSAGE_REACTION_REMOVE_ALL", intent=Intent.GUILD_MESSAGE_REACTIONS, to="messages")
+@event(
+    "MESSAGE_REACTION_REMOVE_ALL", intent=Intent.GUILD_MESSAGE_REACTIONS, to="messages", guests=True
+)
 class ReactionRemoveAll(_MessageEvent):
     """All reactions of a message were removed."""
 
 
-@event("MESSAGE_REACTION_REMOVE_EMOJI", intent=Intent.GUILD_MESSAGE_REACTIONS, to="messages")
+@event(
+    "MESSAGE_REACTION_REMOVE_EMOJI",
+    intent=Intent.GUILD_MESSAGE_REACTIONS,
+    to="messages",
+    guests=True,
+)
 class ReactionRemoveEmoji(_MessageEvent):
     """All reactions of a message with one emoji were removed."""
 
@@ -262,7 +269,7 @@ class ReactionRemoveEmoji(_MessageEvent):
         return {**super().data(context), "emoji": reaction_emoji_object(self.emoji)}
 
 
-@event("MESSAGE_DELETE_BULK", intent=Intent.GUILD_MESSAGES, to="messages")
+@event("MESSAGE_DELETE_BULK", intent=Intent.GUILD_MESSAGES, to="messages", guests=True)
 class MessageDeleteBulk(Event):
     """Several messages were deleted at once."""
 
@@ -281,7 +288,7 @@ class MessageDeleteBulk(Event):
         }
 
 
-@event("MESSAGES_RESTORE", intent=USERS_ONLY_INTENT, to="messages")
+@event("MESSAGES_RESTORE", intent=USERS_ONLY_INTENT, to="messages", guests=True)
 class MessagesRestore(MessageDeleteBulk):
     """Deleted messages were restored. Bots do not get this, because they would rerun commands."""
 

@@ -387,6 +387,7 @@ def mention_json(user: User, member: Member | None) -> UserObject:
             flags=rendered.flags,
             bot=rendered.bot,
             imported=rendered.imported,
+            guest=rendered.guest,
             member=UNSET if member is None else partial_member_json(member),
         )
     )

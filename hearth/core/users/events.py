@@ -31,7 +31,7 @@ from hearth.core.users.settings import NotificationSettingsObject
 from hearth.core.voice.remotes import RemoteActivity
 
 
-@event("USER_UPDATE", to="user")
+@event("USER_UPDATE", to="user", guests=True)
 class UserUpdate(Event):
     """The user's own account changed. `d` is the whole account."""
 
@@ -95,7 +95,14 @@ class PresenceUpdate(Event):
         return presence_object(self.id, self.presence, guild_id_of(context))
 
 
-@event("TYPING_START", intent=Intent.GUILD_MESSAGE_TYPING, to="messages", small=True, followed=True)
+@event(
+    "TYPING_START",
+    intent=Intent.GUILD_MESSAGE_TYPING,
+    to="messages",
+    small=True,
+    followed=True,
+    guests=True,
+)
 class TypingStart(Event):
     """A member is typing. Show this for ten seconds."""
 

@@ -24,7 +24,7 @@ DEFAULT_REGION = "hearth"
 """The region of a single machine, and of nodes that configure none."""
 
 
-@event("VOICE_STATE_UPDATE", intent=Intent.GUILD_VOICE_STATES, to="channel")
+@event("VOICE_STATE_UPDATE", intent=Intent.GUILD_VOICE_STATES, to="channel", guests=True)
 class VoiceStateUpdate(Event):
     """A user joined or left a voice channel, moved, or changed a voice state."""
 
@@ -61,7 +61,7 @@ class VoiceStateUpdate(Event):
         )
 
 
-@event("VOICE_SERVER_UPDATE", to="user")
+@event("VOICE_SERVER_UPDATE", to="user", guests=True)
 class VoiceServerUpdate(Event):
     """The endpoint and token for a session's voice connection."""
 

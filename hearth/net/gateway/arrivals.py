@@ -14,7 +14,7 @@ from typing import Self
 
 from msgspec.structs import replace
 
-from hearth.core.events.base import USER_INTENTS
+from hearth.core.events.base import GUEST_INTENTS, USER_INTENTS
 from hearth.net.gateway.connection import Gateway
 from hearth.net.gateway.session import ONLINE, QueuedPayload, Session
 from hearth.net.gateway.session_record import SavedSession
@@ -102,7 +102,7 @@ def load_session(saved: SavedSession) -> Session:
         saved.user_id,
         saved.token,
         # This version may send users more events than the version that saved the session.
-        intents=saved.intents if saved.bot else USER_INTENTS,
+        intents=saved.intents if saved.bot or saved.intents == GUEST_INTENTS else USER_INTENTS,
         bot=saved.bot,
         shard=saved.shard,
         client=saved.client,

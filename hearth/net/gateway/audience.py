@@ -80,7 +80,8 @@ class EventRouter:
         if sessions:
             payload = _encode_event(event, event.data(aggregate or self._runtime.null_aggregate))
             for session in sessions:
-                if session.intents & event.intent and in_shard(event.shard_key, session.shard):
+                is_wanted = session.intents & event.intent or (event.guests and session.is_guest)
+                if is_wanted and in_shard(event.shard_key, session.shard):
                     self._pump.send(session, payload)
 
     def send_to_dm(self, event: Event, aggregate: Aggregate, snapshot: Snapshot) -> None:

@@ -11,6 +11,7 @@ from hearth.core.events.base import Event
 from hearth.core.guilds.models import Snapshot
 from hearth.core.users.subscriptions import LARGE_GUILD_THRESHOLD
 from hearth.core.visibility import VisibilityIndex, cohort_key, diff_visibility
+from hearth.net.gateway.guests import GuestCohort
 from hearth.net.gateway.history_filter import HistoryFilter
 from hearth.net.gateway.session import Cohort, Session
 
@@ -22,6 +23,7 @@ class GuildSessions:
         "_by_channel",
         "_by_messages",
         "cohorts",
+        "guests",
         "guild_id",
         "history",
         "is_large",
@@ -37,6 +39,8 @@ class GuildSessions:
         self.is_large = snapshot.member_count > LARGE_GUILD_THRESHOLD
         """Whether the sessions know it as large. Commits change a snapshot's members in place."""
         self.cohorts: dict[Hashable, Cohort] = {}
+        self.guests: dict[Session, GuestCohort] = EMPTY
+        """Guests are in none of `cohorts`, and so not among `sessions()`."""
         self.history = HistoryFilter()
         self._by_channel: dict[int, list[Cohort]] = EMPTY
         self._by_messages: dict[int, list[Cohort]] = EMPTY
@@ -59,7 +63,14 @@ class GuildSessions:
             session.cohorts = peer.cohorts if peer.cohorts == cohorts else cohorts
         return cohort
 
+    def join_as_guest(self, session: Session, cohort: GuestCohort) -> None:
+        """Add a guest's session."""
+        self.guests = {**self.guests, session: cohort}
+        session.cohorts = (*session.cohorts, cohort)
+
     def leave(self, session: Session) -> None:
+        if session in self.guests:
+            del self.guests[session]
         self.history.forget(session)
         self._leave_cohort(session)
 

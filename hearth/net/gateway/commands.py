@@ -89,7 +89,8 @@ async def handle_command(
     `endpoint` is the address of the voice gateway for this client.
     """
     operation = commands_by_opcode().get(command.op)
-    if operation is None:
+    # Some commands act before they are dispatched.
+    if operation is None or (session.is_guest and not operation.guests):
         return True
     if command.op in (SUBSCRIBE_GUILD, SUBSCRIBE_GUILDS) and not session.is_user:
         return True  # Bots cannot subscribe. They receive events by intent.
@@ -100,7 +101,10 @@ async def handle_command(
     if body is None:
         return True
     caller = Principal(
-        kind="user" if session.is_user else "bot", user_id=session.user_id, token=session.token
+        kind="user" if session.is_user else "bot",
+        user_id=session.user_id,
+        token=session.token,
+        guest=session.is_guest,
     )
     params: dict[str, int | str] = {"session_id": session.id, "client": session.client}
     if isinstance(body, PresencePut):

@@ -12,7 +12,13 @@ from hearth.actions.messages.dms import render_dms
 from hearth.actions.users.gateway import start_session
 from hearth.actions.users.users import render_ready_user
 from hearth.core.errors import ApiError
-from hearth.core.events.base import ALL_INTENTS, CONTENT_INTENT, NO_INTENT_REQUIRED, USER_INTENTS
+from hearth.core.events.base import (
+    ALL_INTENTS,
+    CONTENT_INTENT,
+    GUEST_INTENTS,
+    NO_INTENT_REQUIRED,
+    USER_INTENTS,
+)
 from hearth.core.ids import CORRECTIONS
 from hearth.core.operations import Principal
 from hearth.core.ports.errors import StorageError
@@ -532,7 +538,7 @@ class GatewayConnection(WebSocketConnection):
             else:
                 self.close(protocol.INVALID_SEQ)
         elif isinstance(output, ReadMarks):
-            if self.session is not None and self.session.is_user:
+            if self.session is not None and self.session.is_user and not self.session.is_guest:
                 self.gateway.read_marks.add(self.session, output, self.send_control)
         elif isinstance(output, CloseGateway):
             self.close(output.code)
@@ -600,7 +606,7 @@ class GatewayConnection(WebSocketConnection):
             self.request_reconnect()
             return
         bot = caller.kind == "bot"
-        intents = USER_INTENTS
+        intents = GUEST_INTENTS if caller.guest else USER_INTENTS
         application = None
         if bot:
             if request.intents is None:

@@ -49,6 +49,7 @@ from hearth.net.gateway.cluster_ports import GuildFeed, MemberSource
 from hearth.net.gateway.cohorts import GuildSessions
 from hearth.net.gateway.dms import DmReplicas
 from hearth.net.gateway.focus.filter import FocusFilter
+from hearth.net.gateway.guests import GuestCohort
 from hearth.net.gateway.member_lists.subscriptions import SubscriptionManager
 from hearth.net.gateway.pending_sessions import PendingSessionRegistry
 from hearth.net.gateway.presence.sessions import PresenceHandler
@@ -192,7 +193,12 @@ class Hub:
         if guild is None:
             guild = GuildSessions(aggregate.id, aggregate.visibility, aggregate.snapshot)
             self.guilds[aggregate.id] = guild
-        guild.join(session, aggregate.snapshot)
+        snapshot = aggregate.snapshot
+        if session.is_guest or session.user_id in snapshot.guests:
+            cohort = GuestCohort(self.runtime, self.send, session, snapshot, aggregate.visibility)
+            guild.join_as_guest(session, cohort)
+        else:
+            guild.join(session, snapshot)
         if self.feed is not None:
             self.feed.wake([aggregate.id])
 
@@ -236,7 +242,7 @@ class Hub:
         self.focus.leave(session, guild_id)
         guild = self.guilds[guild_id]
         guild.leave(session)
-        if not guild.cohorts:
+        if not guild.cohorts and not guild.guests:
             del self.guilds[guild_id]
 
     def detach(self, session: Session, now: float) -> list[Session]:
@@ -308,7 +314,10 @@ class Hub:
 
     def _invalidate_stale_sessions(self, guild: GuildSessions | None, commit: Commit) -> bool:
         """Invalidate the sessions of a dropped replica. Return False if none depended on it."""
-        stale = self.dms.pop_stale_sessions(commit) if guild is None else list(guild.sessions())
+        if guild is None:
+            stale = self.dms.pop_stale_sessions(commit)
+        else:
+            stale = [*guild.sessions(), *guild.guests]
         for session in stale:
             self._invalidate(session)
         return guild is not None or bool(stale)
@@ -343,7 +352,16 @@ class Hub:
             self.router.send_to_dm(event, aggregate, aggregate.snapshot)
         elif guild is None:
             return  # No member has a session in this process.
-        elif isinstance(event, VoiceStateUpdate):
+        else:
+            self._route_in_guild(event, aggregate, guild)
+
+    def _route_in_guild(self, event: Event, aggregate: Aggregate, guild: GuildSessions) -> None:
+        if guild.guests:
+            for guest in [*guild.guests.values()]:
+                guest.route(event)
+        if type(event) is GuildMemberRemove and event.member.is_guest:
+            return  # Clients and bots never counted them.
+        if isinstance(event, VoiceStateUpdate):
             self.voice.send_to_guild(event, aggregate, guild)
         elif isinstance(event, ThreadEvent) and event.to != "messages":
             self.router.threads.route(event, aggregate, guild)
@@ -367,10 +385,12 @@ class Hub:
     ) -> None:
         self.focus.presences.on_guild_change(guild, aggregate.snapshot)
         if aggregate.snapshot is None:
-            for session in list(guild.sessions()):
+            for session in [*guild.sessions(), *guild.guests]:
                 self._remove_from_guild(session, aggregate, GuildDelete(aggregate.id, "deleted"))
         else:
             self._remove_former_members(aggregate, commit)
+            for guest in [*guild.guests.values()]:
+                guest.update(aggregate.snapshot)
             self._suspend_stranded_bots(aggregate, aggregate.snapshot, commit)
             self._update_visibility(aggregate, guild, commit)
             scheduled_events.send_moves(self.router, aggregate, guild, commit)
@@ -386,10 +406,14 @@ class Hub:
         self, session: Session, aggregate: Aggregate, event: GuildDelete
     ) -> None:
         """Send GUILD_DELETE. The reason is a Hearth extension, so bots don't get it."""
+        cohort = session.cohort(aggregate.id)
         self._leave_guild(session, aggregate.id)
         self.presences.set_member(session.user_id, aggregate.id, is_member=False)
         event = event if session.is_user else GuildDelete(aggregate.id)
-        self.router.send_all([session], [event], aggregate)
+        if isinstance(cohort, GuestCohort):
+            cohort.send(event)
+        else:
+            self.router.send_all([session], [event], aggregate)
 
     def _suspend_stranded_bots(
         self, aggregate: Aggregate, snapshot: Snapshot, commit: Commit
@@ -425,6 +449,7 @@ class Hub:
             for entity in commit.save
             if isinstance(entity, Member)
             for session in self.by_user.get(entity.user_id, ())
+            if session not in guild.guests
         ]
         affects_all = commit.changes_visibility
         if not changed_sessions and not affects_all:
@@ -556,7 +581,7 @@ class Hub:
         ):
             return
         self.join_guild(session, aggregate)
-        if session.intents & ready.GUILDS:
+        if ready.wants_guilds(session):
             roster = rosters.get(guild_id)
             self.send(session, ready.build_guild_create(session, aggregate, roster, joined=True))
         self.presences.set_member(session.user_id, guild_id, is_member=True)

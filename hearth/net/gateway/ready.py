@@ -24,9 +24,10 @@ from hearth.core.users.models import Application, PrivateUserObject
 from hearth.core.users.presence import Presence, SharedPresence, presence_object
 from hearth.core.users.subscriptions import LARGE_GUILD_THRESHOLD
 from hearth.core.visibility import visible_channels
-from hearth.core.voice.models import voice_state_object
+from hearth.core.voice.models import VoiceState, VoiceStateObject, voice_state_object
 from hearth.net.compression.deflate import GAP
 from hearth.net.gateway import ready_user
+from hearth.net.gateway.guests import GuestCohort
 from hearth.net.gateway.protocol import Identify
 from hearth.net.gateway.ready_guild import (
     Roster,
@@ -237,6 +238,8 @@ def guild_object_for(
     cohort = session.cohort(aggregate.id)
     if snapshot is None or aggregate.visibility is None or cohort is None:
         return _unavailable_guild(aggregate)
+    if isinstance(cohort, GuestCohort):
+        return cohort.render_guild()
     own = snapshot.members[session.user_id]
     bot = not session.is_user
     large = _is_large(session, snapshot)
@@ -247,7 +250,7 @@ def guild_object_for(
     else:
         all_members = not large and with_presences
     if all_members:
-        members = list(snapshot.members.values())
+        members = list(snapshot.listed_members.values())
     elif bot:
         members = _list_present_members(session, aggregate)
     else:
@@ -291,6 +294,8 @@ def _split_guild(
     snapshot, cohort = aggregate.snapshot, session.cohort(aggregate.id)
     if snapshot is None or aggregate.visibility is None or cohort is None:
         return _unavailable_guild(aggregate), []
+    if isinstance(cohort, GuestCohort):
+        return cohort.render_guild(), []
     visible, small = aggregate.visibility.ids(cohort.visible), is_small(snapshot.member_count)
     guild = _session_fields(session, aggregate, visible, with_presences=small)
     if not small:
@@ -329,7 +334,7 @@ def _session_fields(
         "large": _is_large(session, snapshot),
         "member_count": snapshot.member_count,
         "voice_states": [
-            voice_state_object(state, snapshot.members.get(state.user_id))
+            _render_voice_state(aggregate, snapshot, state)
             for state in snapshot.voice_states.values()
             if state.channel_id in visible_ids and session.intents & VOICE_STATES
         ],
@@ -340,6 +345,16 @@ def _session_fields(
         ],
         "threads": initial_threads(session, aggregate),
     }
+
+
+def _render_voice_state(
+    aggregate: Aggregate, snapshot: Snapshot, state: VoiceState
+) -> VoiceStateObject:
+    """Return a voice state. That of a guest has the member, because no list does."""
+    rendered = voice_state_object(state, snapshot.members.get(state.user_id))
+    if guest := snapshot.guests.get(state.user_id):
+        rendered.member = member_object(guest, aggregate.user(guest.user_id))
+    return rendered
 
 
 def _unavailable_guild(aggregate: Aggregate) -> dict[str, Any]:
@@ -353,6 +368,11 @@ def _is_large(session: Session, snapshot: Snapshot) -> bool:
 def is_small(member_count: int) -> bool:
     """Return whether users get all members and presences with the guild."""
     return member_count <= LARGE_GUILD_THRESHOLD
+
+
+def wants_guilds(session: Session) -> bool:
+    """Return whether a session gets GUILD_CREATE."""
+    return session.is_guest or bool(session.intents & GUILDS)
 
 
 def needs_all_members(session: Session) -> bool:

@@ -111,7 +111,7 @@ class PartLoader:
                 return GuildPart(None, roster.fetched.hash, roster.fetched.segment)
             # A roster doesn't outlive its logins, so only the hash can tell what has changed.
             return self._load(aggregate, "members", object(), lambda: {"members": roster.sorted()})
-        members, part = snapshot.members, aggregate.part_cache.get("members")
+        members, part = snapshot.listed_members, aggregate.part_cache.get("members")
         is_fresh = part and part.is_fresh and part.users_version == self._users.version
         if part and is_fresh and not snapshot.is_partial and self._suffices(part):
             return part

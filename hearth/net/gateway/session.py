@@ -10,6 +10,7 @@ from itertools import accumulate, islice
 from operator import attrgetter
 
 from hearth.core.empty import EMPTY
+from hearth.core.events.base import GUEST_INTENTS
 from hearth.core.users.presence import PresencePut, Status
 from hearth.core.visibility import VisibilityIndex, message_access, visible_channels
 from hearth.net.compression.policy import Spans
@@ -273,6 +274,11 @@ class Session:
         """The client is known to have the events before this time, in monotonic seconds."""
         self.is_silent = False
         """Whether leaders were told that the client has failed to confirm."""
+
+    @property
+    def is_guest(self) -> bool:
+        """Whether the session has a guest's token."""
+        return self.intents == GUEST_INTENTS
 
     @property
     def guilds(self) -> list[int]:

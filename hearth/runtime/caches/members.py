@@ -1,7 +1,7 @@
 """The rendered members of one guild, so that logins and searches do little work per member."""
 
 from collections.abc import Callable, Iterator
-from itertools import count, islice
+from itertools import count, filterfalse, islice
 
 import msgspec
 from msgspec import Raw, Struct
@@ -96,10 +96,10 @@ class MemberCache:
         return derived.bots
 
     def sorted_ids(self, snapshot: Snapshot) -> list[int]:
-        """Return the user IDs of all members in ascending order."""
+        """Return the user IDs of all members but guests in ascending order."""
         derived = self._derive(snapshot)
         if derived.sorted_ids is None:
-            derived.sorted_ids = sorted(snapshot.members)
+            derived.sorted_ids = sorted(filterfalse(snapshot.guests.__contains__, snapshot.members))
         return derived.sorted_ids
 
     def chunk(self, snapshot: Snapshot, index: int, user_ids: list[int]) -> MemberChunk:

@@ -13,7 +13,7 @@ from hearth.core.ids import MAX_ID
 from hearth.core.operations import Principal
 from hearth.core.ports.errors import DatabaseUnavailableError
 from hearth.core.users.auth.models import SecondFactor
-from hearth.core.users.models import CONTENT_INTENT_FLAGS, Application, Token, User
+from hearth.core.users.models import CONTENT_INTENT_FLAGS, Application, Token
 from hearth.runtime.caches.fresh_reads import FreshReads
 from hearth.runtime.caches.users import UserCache
 from hearth.runtime.metadata import MetadataStore
@@ -36,7 +36,6 @@ class TokenCache:
         self._users = users
         self._principals: dict[bytes, Principal] = {}
         self._bot_tokens: dict[int, set[bytes]] = {}
-        self._guest_tokens: dict[int, bytes] = {}
         self._reads = FreshReads()
         self.revoked = BoundedDict[bytes, Token](MAX_REVOKED)
         """The most recently revoked tokens."""
@@ -71,7 +70,9 @@ class TokenCache:
         if principal is not None:
             if len(self._principals) >= MAX_ENTRIES:
                 self._principals = dict([*self._principals.items()][MAX_ENTRIES // 2 :])
-            self._add(principal)
+            self._principals[digest] = principal
+            if principal.kind == "bot":
+                self._bot_tokens.setdefault(principal.user_id, set()).add(digest)
             self.used.add(digest)
         return principal
 
@@ -79,14 +80,7 @@ class TokenCache:
         """Cache a user's token by its hash, so that its next use doesn't wait for SQL."""
         principal = await self._reads.read(digest, partial(self._load, digest))
         if principal is not None and principal.kind == "user":
-            self._add(principal)
-
-    def _add(self, principal: Principal) -> None:
-        self._principals[principal.token] = principal
-        if principal.kind == "bot":
-            self._bot_tokens.setdefault(principal.user_id, set()).add(principal.token)
-        elif principal.guest:
-            self._guest_tokens[principal.user_id] = principal.token
+            self._principals[digest] = principal
 
     def _evict(self, digest: bytes) -> None:
         self._principals.pop(digest, None)
@@ -141,17 +135,12 @@ class TokenCache:
                 for digest in self._bot_tokens.pop(entity.bot_id, ()):
                     self._principals.pop(digest, None)
                 self._reads.invalidate_all()  # Their users are not known yet.
-            elif isinstance(entity, User) and not entity.guest:  # A guest may have stayed.
-                if digest := self._guest_tokens.pop(entity.id, None):
-                    self._evict(digest)
-                    self._reads.invalidate(digest)
             elif isinstance(entity, Token):  # A paused token is valid again.
                 self.revoked.pop(entity.hash, None)
         for entity in commit.delete:
             if isinstance(entity, Token):
                 self._principals.pop(entity.hash, None)
                 self._bot_tokens.get(entity.user_id, set()).discard(entity.hash)
-                self._guest_tokens.pop(entity.user_id, None)
                 self.used.discard(entity.hash)
                 self.revoked[entity.hash] = entity
                 self._reads.invalidate(entity.hash)

@@ -45,7 +45,7 @@ async def with_auto_role(
 ) -> Sequence[Member]:
     """Return new members with the guild's role for them, unless they have yet to be let in.
 
-    Bots don't get it. Nor do temporary members, whom any role would make permanent.
+    Bots and guests don't get it. Nor do temporary members, whom any role would make permanent.
     """
     offer = snapshot.required_guild.auto_role
     if offer is None or offer.role_id is None or not members:
@@ -55,7 +55,8 @@ async def with_auto_role(
     await runtime.load_users(member.user_id for member in members)
     result: list[Member] = []
     for member in members:
-        if member.pending or member.temporary or runtime.user(member.user_id).bot:
+        is_visitor = member.temporary or member.is_guest
+        if member.pending or is_visitor or runtime.user(member.user_id).bot:
             result.append(member)
         else:
             result.append(replace(member, roles=tuple(sorted({*member.roles, offer.role_id}))))

@@ -40,7 +40,7 @@ async def unmet_requirement(
 
 
 async def _is_exempt(runtime: Runtime, snapshot: Snapshot, member: Member) -> bool:
-    if member.flags & BYPASSES_VERIFICATION or runtime.user(member.user_id).bot:
+    if member.flags & BYPASSES_VERIFICATION or member.is_guest or runtime.user(member.user_id).bot:
         return True
     guild, roles = snapshot.required_guild, {*snapshot.without_deleted_roles(member).roles}
     if roles and ONBOARDING_FEATURE in guild.features:

@@ -40,7 +40,7 @@ class GuildPresences:
             return
         if self.views is None:
             users, members, topics = self._table.users, snapshot.members, [aggregate.id]
-            for user_id in users.keys() & members.keys():
+            for user_id in (users.keys() & members.keys()) - snapshot.guests.keys():
                 if presence := appearances(users[user_id], topics)[0]:
                     snapshot.presences[members[user_id].user_id] = presence
         elif self.has_presences(snapshot):
@@ -74,7 +74,7 @@ class GuildPresences:
         aggregate = self._runtime.aggregates.get(guild_id)
         if aggregate is None or (snapshot := aggregate.snapshot) is None:
             return False
-        if snapshot.presences.get(user_id) == presence:
+        if snapshot.presences.get(user_id) == presence or user_id in snapshot.guests:
             return False
         if presence is None:
             del snapshot.presences[user_id]

@@ -351,21 +351,24 @@ class AppHarness:
             member = Member(guild_id=GUILD, user_id=user_id, joined_at_ms=1)
             await self.leader.commit(aggregate, save=[member])
 
-    async def add_guest(self, channel_id: int, *, host_id: int = ANN, name: str = "Gus") -> int:
+    async def add_guest(
+        self, channel_id: int, *, host_id: int = ANN, name: str = "Gus", guild_id: int = GUILD
+    ) -> int:
         """Let a new guest into a voice channel, without events, and return their user ID."""
         user_id = self.leader.make_id()
         user = User(id=user_id, username=f"guest_{user_id:x}", global_name=name, guest=True)
         member = Member(
-            guild_id=GUILD,
+            guild_id=guild_id,
             user_id=user_id,
             joined_at_ms=self.leader.wall_ms(),
             guest_channel_id=channel_id,
             guest_host_id=host_id,
         )
         await self.leader_of(user_id).save([user])
-        aggregate = await self.leader.load_aggregate(GUILD)
+        leader = self.leader_of(guild_id)
+        aggregate = await leader.load_aggregate(guild_id)
         async with aggregate.call_state.lock:
-            await self.leader.commit(aggregate, save=[user, member])
+            await leader.commit(aggregate, save=[user, member])
         await asyncio.sleep(0)
         self.principals[user_id] = Principal(kind="user", user_id=user_id, guest=True)
         return user_id
@@ -380,7 +383,7 @@ class AppHarness:
         assert replica.snapshot is not None
         assert own.version == replica.version
         entities = ("guild", "channels", "roles", "members", "emojis", "stickers", "webhooks")
-        entities += ("automod_rules", "sounds", "role_menus")
+        entities += ("automod_rules", "sounds", "role_menus", "guests")
         voice = ("voice_states", "voice_channels", "stages", "calls")
         for name in (*entities, *voice):
             assert getattr(own.snapshot, name) == getattr(replica.snapshot, name)

@@ -74,7 +74,11 @@ OTHER_COLUMNS = {
             renamed_by renamed_in_public bridged_title_ms contact questions answer_id answer_post_id
         """,
     },
-    "members": {"has a step of its own": "roles", "decides no access": "joined_at_ms nick"},
+    "members": {
+        "has a step of its own": "roles",
+        "decides no access": "joined_at_ms nick",
+        "never changes": "guest_channel_id guest_host_id",
+    },
     "accounts": {
         "has a step of its own": "operator",
         "decides no access": "locale accent_color claim",

@@ -136,7 +136,7 @@ async def resolve_stickers(scope: ChannelScope, ids: Sequence[int]) -> tuple[Sti
             packs = scope.runtime.settings.sticker_packs
             if sticker and scope.snapshot.guild is not None and sticker.guild_id not in packs:
                 scope.require(P.USE_EXTERNAL_STICKERS)
-        if sticker is None or not sticker.available:
+        if sticker is None or not sticker.available or scope.caller.guest:
             raise ApiError(INVALID_STICKER)
         items.append(StickerItem(id=sticker.id, name=sticker.name, format_type=sticker.format_type))
     return tuple(items)

@@ -77,7 +77,8 @@ class Rosters:
         for row in (*commit.save, *commit.delete):
             if isinstance(row, Member | User):
                 user_id = row.id if isinstance(row, User) else row.user_id
-                if member := aggregate.snapshot.members.get(user_id):
+                member = aggregate.snapshot.members.get(user_id)
+                if member and not member.is_guest:
                     roster.changes[user_id] = member_object(member, aggregate.user(user_id))
                 elif isinstance(row, Member):
                     roster.changes[user_id] = None

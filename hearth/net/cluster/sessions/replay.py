@@ -30,6 +30,7 @@ from hearth.net.cluster.bus.records import (
 from hearth.net.gateway import ready
 from hearth.net.gateway.arrivals import GapError
 from hearth.net.gateway.cohorts import GuildSessions
+from hearth.net.gateway.guests import GuestCohort
 from hearth.net.gateway.hub import Hub
 from hearth.net.gateway.session import Session
 from hearth.runtime.aggregate import Aggregate
@@ -176,7 +177,7 @@ class ReplayHub(Hub):
             return
         if snapshot.can_access(session.user_id):
             self.join_guild(session, aggregate)
-            if is_new and session.intents & ready.GUILDS:
+            if is_new and ready.wants_guilds(session):
                 session.push(ready.build_guild_create(session, aggregate, joined=True).payload)
         elif not is_new:
             raise GapError("a removal is not in the stream")
@@ -208,6 +209,10 @@ class ReplayHub(Hub):
         lost = [state for i, state in snapshot.voice_states.items() if i not in now.voice_states]
         for session in self.sessions.values() if lost else ():
             others = [state for state in lost if state.user_id != session.user_id]
+            if isinstance(guest := session.cohort(aggregate.id), GuestCohort):
+                for state in others:
+                    guest.route(VoiceStateUpdate(state, None, gone=True))
+                continue
             if (visibility := aggregate.visibility) is not None:
                 visible = cohort.visible if (cohort := session.cohort(aggregate.id)) else 0
                 others = [state for state in others if visible & visibility.bit(state.channel_id)]

@@ -289,7 +289,7 @@ class FocusFilter:
     def is_in_background(self, guild: GuildSessions) -> bool:
         """Return whether all of a guild's sessions can do with mentions and unread marks."""
         index = self.guilds.get(guild.guild_id)
-        if index is None or index.foreground:
+        if index is None or index.foreground or guild.guests:
             return False
         return len(index.sessions) == sum(len(each.sessions) for each in guild.cohorts.values())
 

@@ -45,7 +45,9 @@ class GroupOrder(Struct, frozen=True):
     """The groups of online members by their roles, filled as needed."""
 
     def key(self, member: Member, user: User, *, online: bool) -> MemberSortKey | None:
-        """Return a member's position, or None if the member is offline in a large guild."""
+        """Return a member's position, or None for a guest, and if offline in a large guild."""
+        if member.guest_channel_id is not None:
+            return None
         if online:
             position = self.cache.get(member.roles, -1)
             if position < 0:

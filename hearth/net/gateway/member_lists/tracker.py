@@ -433,7 +433,7 @@ class MemberListTracker:
         return {
             "guild_id": str(self.guild_id),
             "id": tracked.id,
-            "member_count": len(snapshot.members),
+            "member_count": snapshot.member_count,
             "online_count": len(snapshot.presences),
             "groups": [{"id": group, "count": count} for group, count in tracked.rows.groups()],
         }

@@ -9,7 +9,7 @@ from msgspec import Struct
 from hearth.core.community.role_menus.models import RoleMenu
 from hearth.core.community.scheduled_events.models import ACTIVE, ScheduledEvent
 from hearth.core.guilds.channels import Channel
-from hearth.core.guilds.member_table import MemberTable
+from hearth.core.guilds.member_table import MemberTable, find_guests
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Guild, Snapshot
 from hearth.core.guilds.roles import Role
@@ -131,6 +131,7 @@ def request_guild_snapshots(
                 threads={},
                 roles=roles[key],
                 members=members[key],
+                guests=find_guests(members[key]),
                 users={user.id: user for user in map(users.get, members[key]) if user},
                 presences={},
                 integrations={row.bot_id: row for row in integrations[key]},
@@ -210,8 +211,9 @@ class GuildQueries(BaseQueries):
         return await self._many(GUILDS, clause, '%"DISCOVERABLE"%')
 
     async def member_count(self, guild_id: int) -> int:
-        """Return the number of members of a guild."""
-        return await self._value("SELECT count(*) FROM members WHERE guild_id = ?", guild_id) or 0
+        """Return the number of members of a guild, without guests."""
+        statement = "SELECT count(*) FROM members WHERE guild_id = ? AND guest_channel_id IS NULL"
+        return await self._value(statement, guild_id) or 0
 
     async def has_more_members(self, guild_id: int, count: int) -> bool:
         """Return whether a guild has more than `count` members, without counting all of them."""

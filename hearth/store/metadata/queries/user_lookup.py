@@ -79,7 +79,8 @@ class UserLookupQueries(BaseQueries):
         def read(connection: SqlConnection) -> list[NameMatch]:
             in_guild, ids = connection.in_condition("m.guild_id", aggregate_ids)
             in_dm, _ = connection.in_condition("r.channel_id", aggregate_ids)
-            members = f"FROM members m JOIN users u ON u.id = m.user_id WHERE {in_guild}"
+            joined = "members m JOIN users u ON u.id = m.user_id"
+            members = f"FROM {joined} WHERE {in_guild} AND m.guest_channel_id IS NULL"
             recipient_ids = f"SELECT r.user_id FROM recipients r WHERE {in_dm}"  # noqa: S608
             recipients = f"FROM users u WHERE u.id IN ({recipient_ids})"
             return [
