@@ -22,6 +22,11 @@ EXTRA_FIELDS = {
     "GuildWithCountsResponse": {"issue_url"},
     "GuildMemberResponse": {"holds"},  # Hearth's own
     "GuildTemplateChannelResponse": {"exact_type", "link_previews"},  # Hearth's own
+    "PollResultsResponse": {"voter_count"},  # Hearth's own
+    **{
+        f"{kind}ScheduledEventResponse": {"declined_count", "occurrence_rsvp"}  # Hearth's own
+        for kind in ("External", "Stage", "Voice")
+    },
     "ThreadSearchResponse": {"users"},  # Hearth's own
     "ThreadResponse": {"last_reply", "replied", "solved", "answer_id"},  # Hearth's own
     "ChannelFollowerWebhookResponse": {"last_used_at"},

@@ -27,7 +27,7 @@ from hearth.core.messages.models import (
     message_json,
     message_object,
 )
-from hearth.core.messages.polls.models import Poll, results_object, vote_mark
+from hearth.core.messages.polls.models import VOTER_MARK, Poll, results_object, vote_mark
 from hearth.core.messages.reactions import REACTION_PREFIX, emoji_from_mark, reaction_object
 from hearth.core.messages.record import CorruptRecordError, decode_record
 from hearth.core.permissions import P
@@ -331,6 +331,12 @@ def poll_votes(poll: Poll, attached: MessageMarks | None) -> tuple[list[int], li
     return counts, [id for id, tally in by_answer.items() if tally is not None and tally.mine]
 
 
+def count_voters(marks: MessageMarks | None) -> int:
+    """Return the number of people who have a vote in a multiple-choice poll."""
+    tallies = marks.tallies if marks else ()
+    return sum(tally.count for tally in tallies if tally.name == VOTER_MARK)
+
+
 def _add_marks(
     scope: GuildScope, message: Message, rendered: MessageObject, attached: MessageMarks | None
 ) -> MessageObject:
@@ -340,7 +346,10 @@ def _add_marks(
     if attached is None:
         return rendered
     if message.poll is not None and rendered.poll:
-        rendered.poll.results = results_object(message.poll, *poll_votes(message.poll, attached))
+        counts, mine = poll_votes(message.poll, attached)
+        rendered.poll.results = results_object(
+            message.poll, counts, mine, live_voter_count=count_voters(attached)
+        )
     rendered.pinned = attached.pinned_at_ms is not None
     emojis = scope.snapshot.emojis
     reactions = [

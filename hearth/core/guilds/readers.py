@@ -1,11 +1,12 @@
-"""Compares who can read two channels of a guild."""
+"""Finds who can read a channel, and compares the readers of two."""
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from functools import cache
 
 from msgspec.structs import replace
 
-from hearth.core.guilds.channels import Channel
-from hearth.core.guilds.member_table import scan_traits
+from hearth.core.guilds.channels import Channel, ChannelType
+from hearth.core.guilds.member_table import peek_member, scan_traits
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Snapshot
 from hearth.core.permissions import P, has_message_access, resolve_permissions
@@ -43,6 +44,45 @@ def compare_readers(snapshot: Snapshot, channel: Channel, *, source: Channel) ->
             continue
         compared.add(traits.roles)
         yield reads_more(replace(newcomer, roles=traits.roles))
+
+
+def scan_readers(snapshot: Snapshot, channel: Channel) -> Iterator[int | None]:
+    """Yield the IDs of those who can read a channel's history, and None for each other member.
+
+    A private thread's readers are its members, although moderators can look into it. Guests are
+    left out, because they read only what came after them.
+    """
+
+    def reads(member: Member | None) -> bool:
+        if member is None or member.is_guest:
+            return False
+        return bool(_access(snapshot, member, channel) & P.READ_MESSAGE_HISTORY)
+
+    thread = snapshot.thread(channel.id)
+    if thread is not None and channel.type == ChannelType.PRIVATE_THREAD:
+        candidates: Iterable[int | None] = [*thread.members]
+    elif snapshot.guild is None:
+        candidates = [*snapshot.members]
+    else:
+        candidates = _scan_by_roles(
+            snapshot, snapshot.channels[channel.parent_id or 0] if thread else channel
+        )
+    for user_id in candidates:
+        yield user_id if user_id and reads(peek_member(snapshot.members, user_id)) else None
+
+
+def _scan_by_roles(snapshot: Snapshot, channel: Channel) -> Iterator[int | None]:
+    """Yield each member's ID, or None if their roles already show that they can't see a channel."""
+    guild = snapshot.required_guild
+    special_ids = {guild.owner_id, *(overwrite.id for overwrite in channel.overwrites)}
+
+    @cache
+    def admits(roles: tuple[int, ...]) -> bool:
+        member = Member(guild_id=guild.id, user_id=0, joined_at_ms=0, roles=roles)
+        return bool(_access(snapshot, member, channel))
+
+    for user_id, traits in scan_traits(snapshot.members):
+        yield user_id if user_id in special_ids or admits(traits.roles) else None
 
 
 def _access(snapshot: Snapshot, member: Member, channel: Channel) -> int:

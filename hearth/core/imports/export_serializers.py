@@ -38,7 +38,13 @@ from hearth.core.messages.expressions.stickers import StickerItem
 from hearth.core.messages.files.attachments import Attachment
 from hearth.core.messages.log import MarkCount
 from hearth.core.messages.models import CONTENT_FLAGS, Message
-from hearth.core.messages.polls.models import Poll, poll_object, results_object, vote_mark
+from hearth.core.messages.polls.models import (
+    VOTER_MARK,
+    Poll,
+    poll_object,
+    results_object,
+    vote_mark,
+)
 from hearth.core.messages.previews.embed_images import portable_embeds
 from hearth.core.messages.reactions import REACTION_PREFIX, emoji_from_mark
 from hearth.core.serialization import timestamp
@@ -291,7 +297,10 @@ class MessageExporter(Struct, kw_only=True):
         voters_by_answer = {id: by_name.get(vote_mark(id), ()) for id in poll.answer_ids}
         result = poll_object(poll)
         result.results = results_object(
-            poll, [len(voter_ids) for voter_ids in voters_by_answer.values()], ()
+            poll,
+            [len(voter_ids) for voter_ids in voters_by_answer.values()],
+            (),
+            live_voter_count=len(by_name.get(VOTER_MARK, ())),
         )
         voters = {
             id: [self.users[voter_ids] for voter_ids in ids]

@@ -68,7 +68,7 @@ from hearth.core.messages.models import (
 )
 from hearth.core.messages.pages import MAX_PAGE_ROLES, MAX_PAGE_VERSIONS, PageVersion, SharedPage
 from hearth.core.messages.pins import MAX_CHANNEL_PINS
-from hearth.core.messages.polls.models import vote_mark
+from hearth.core.messages.polls.models import VOTER_MARK, vote_mark
 from hearth.core.messages.reactions import MAX_MESSAGE_REACTIONS, ReactionEmoji
 from hearth.core.text.emoji import normalize_emoji
 from hearth.core.text.markdown_writer import escape
@@ -441,6 +441,8 @@ class ImportedMessageBuilder(Struct, kw_only=True):
             self._add_marks(foreign, vote_mark(position), b"", voters)
             if poll.counts is None:
                 self.losses.add("votes_without_voter", self.channel.name, count - len(voters))
+        if poll.voter_count is not None:
+            self._add_marks(foreign, VOTER_MARK, b"", sorted(voted))
         return replace(
             message, poll=replace(poll, ends_at_ms=max(poll.ends_at_ms, raw_ms(message.id)))
         )

@@ -8,6 +8,7 @@ from typing import Any, cast
 
 import msgspec
 from msgspec import UNSET, UnsetType
+from msgspec.structs import replace
 
 from hearth.core.bots.components.forms import Components
 from hearth.core.bots.components.serialization import (
@@ -253,6 +254,15 @@ def convert_poll(
         multiselect=raw.get("allow_multiselect") is True,
         counts=tuple(counts.values()) if has_ended else None,
     )
+    voter_count = as_number(results.get("voter_count"))
+    if poll.multiselect and not has_ended:
+        poll = replace(poll, voter_count=0)
+    elif (
+        poll.multiselect
+        and voter_count
+        and max(counts.values()) <= voter_count <= sum(counts.values())
+    ):
+        poll = replace(poll, voter_count=voter_count)
     return poll, counts
 
 

@@ -28,6 +28,7 @@ class EventOutline(Struct, frozen=True, gc=False, omit_defaults=True):
     emoji: ReactionEmoji | None = None
     author_id: int = 0
     answer_id: int = 0
+    changes_voters: bool = False
 
 
 RowOutlines = list[tuple[EventOutline, ...]]
@@ -54,6 +55,11 @@ def _outline(event: Event) -> EventOutline:
         case ReactionRemoveEmoji():
             return EventOutline(name, emoji=event.emoji)
         case PollVoteAdd():
-            return EventOutline(name, user_id=event.user, answer_id=event.answer_id)
+            return EventOutline(
+                name,
+                user_id=event.user,
+                answer_id=event.answer_id,
+                changes_voters=event.changes_voters,
+            )
         case _:
             return EventOutline(name)

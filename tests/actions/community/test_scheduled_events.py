@@ -6,6 +6,7 @@ from typing import Any
 import pytest
 
 from hearth.actions.community.scheduled_events import manage
+from hearth.core.community.scheduled_events.events import AttendeeDecline
 from hearth.core.errors import (
     EVENT_FINISHED,
     INVALID_FORM,
@@ -13,6 +14,7 @@ from hearth.core.errors import (
     MISSING_PERMISSIONS,
     UNKNOWN_SCHEDULED_EVENT,
 )
+from hearth.core.events.base import USERS_ONLY_INTENT
 from hearth.core.permissions import DEFAULT_PERMISSIONS, P
 from hearth.core.serialization import encode
 from hearth.core.voice.models import VoiceState
@@ -31,6 +33,7 @@ from tests.support.actions.scheduled_events import (
     sent_reminders,
     time,
 )
+from tests.support.actions.undo import undo
 from tests.support.samples.images import data_uri, still
 
 EXCEPT = "create_guild_scheduled_event_exception"
@@ -350,7 +353,9 @@ async def answer_second_date(app: AppHarness, at: At, who: int, response: int) -
     return date_id
 
 
-async def test_only_the_attendees_of_a_date_learn_of_its_changes(app: AppHarness) -> None:
+async def test_attendees_learn_of_a_dates_changes_and_decliners_of_its_move(
+    app: AppHarness,
+) -> None:
     at = await plan(app, recurrence_rule=DAILY)
     for who in (ANN, BOB):
         await app.call("attend_scheduled_event", who, **at)
@@ -362,6 +367,7 @@ async def test_only_the_attendees_of_a_date_learn_of_its_changes(app: AppHarness
     await app.call("update_guild_scheduled_event_exception", ANN, {"is_canceled": True}, **date)
     await app.call("delete_guild_scheduled_event_exception", ANN, **date)
     assert await sent_reminders(app) == [
+        (BOB, "The event on Jan 17, 2027, 08:16 UTC was moved to Jan 17, 2027, 09:16 UTC."),
         (CAT, "The event on Jan 17, 2027, 17:16 JST was moved to Jan 17, 2027, 18:16 JST."),
         (CAT, "The event on Jan 17, 2027, 18:16 JST was canceled."),
         (CAT, "The event on Jan 17, 2027, 17:16 JST will take place after all."),
@@ -374,3 +380,83 @@ async def test_a_move_to_a_hidden_channel_reaches_only_its_viewers(app: AppHarne
         await app.call("attend_scheduled_event", who, **at)
     await app.call(UPDATE, ANN, {"entity_type": 2, "channel_id": await room(app, 2, SECRET)}, **at)
     assert await sent_reminders(app) == [(CAT, "The event has a new location.")]
+
+
+async def give_answer(app: AppHarness, at: At, response: int | None) -> list[str]:
+    """Give or withdraw bob's answer to an event, and return the last word of each gateway event."""
+    app.take_events()
+    if "guild_scheduled_event_exception_id" in at:
+        await app.call("answer_scheduled_event_occurrence", BOB, {"response": response}, **at)
+    elif response is None:
+        await app.call("leave_scheduled_event", BOB, **at)
+    else:
+        await app.call("attend_scheduled_event", BOB, {"response": response}, **at)
+    return [name.rpartition("_")[2] for name in app.take_events()]
+
+
+@pytest.mark.parametrize("is_for_one_date", [False, True])
+@pytest.mark.parametrize("old", [None, 0, 1])
+@pytest.mark.parametrize("new", [None, 0, 1])
+async def test_bots_learn_only_of_changes_in_attendance(
+    app: AppHarness, is_for_one_date: bool, old: int | None, new: int | None
+) -> None:
+    series = at = await plan(app, recurrence_rule=DAILY)
+    if is_for_one_date:
+        date_id = await answer_second_date(app, at, CAT, response=1)
+        at = at | {"guild_scheduled_event_exception_id": date_id}
+    await give_answer(app, at, old)
+    told = "ADD" if new == 1 else "REMOVE" if old == 1 else "DECLINE"
+    assert await give_answer(app, at, new) == ([] if old == new else [told])
+    assert AttendeeDecline.intent == USERS_ONLY_INTENT
+    date = (await app.call("list_scheduled_event_occurrences", BOB, **series))[1]
+    assert (date["attends"], date["declines"]) == (new == 1, new == 0)
+
+
+async def test_those_who_cant_go_are_counted_apart_and_told_only_of_a_new_time(
+    app: AppHarness,
+) -> None:
+    at = await plan(app)
+    await app.call("attend_scheduled_event", CAT, **at)
+    await give_answer(app, at, 0)
+    query = {"with_user_count": "true"}
+    (listed,) = await app.call("list_guild_scheduled_events", BOB, query=query, guild_id=GUILD)
+    for event in (listed, await read(app, at, BOB)):
+        assert (event["user_count"], event["declined_count"]) == (1, 1)
+        assert event["user_rsvp"]["response"] == 0
+    for query, who in (({}, CAT), ({"declined": "true"}, BOB)):
+        found = await app.call("list_guild_scheduled_event_users", ANN, query=query, **at)
+        assert [int(item["user_id"]) for item in found] == [who]
+    await app.call(UPDATE, ANN, {"entity_metadata": {"location": "Beach"}}, **at)
+    await app.call(UPDATE, ANN, {"scheduled_start_time": time(60)}, **at)
+    assert [who for who, _ in await sent_reminders(app)] == [CAT, BOB, CAT]
+    assert [who for who, _ in await advance_to(app, 0)] == [CAT]
+    await app.call("leave_guild", BOB, guild_id=GUILD)
+    assert "declined_count" not in await read(app, at)
+
+
+async def test_an_answer_for_one_date_overrides_that_for_the_series(app: AppHarness) -> None:
+    at = await plan(app, recurrence_rule=DAILY)
+    await give_answer(app, at, 0)
+    date_id = await answer_second_date(app, at, BOB, response=1)
+    await answer_second_date(app, at, CAT, response=0)
+    date = at | {"guild_scheduled_event_exception_id": date_id}
+    query = {"declined": "true"}
+    found = await app.call("list_guild_scheduled_event_exception_users", ANN, query=query, **date)
+    assert [int(item["user_id"]) for item in found] == [CAT]
+    assert "occurrence_rsvp" not in await read(app, at, BOB)
+    assert await advance_to(app, 0) == []
+    await advance_to(app, HOUR)
+    assert (await read(app, at, BOB))["occurrence_rsvp"]["response"] == 1
+    assert [who for who, _ in await advance_to(app, DAY - 60)] == [BOB]
+    app.take_events()
+    await app.call("attend_scheduled_event", CAT, **at)
+    assert app.take_events() == ["GUILD_SCHEDULED_EVENT_USER_ADD"]
+
+
+async def test_a_restored_event_remembers_who_cant_go(app: AppHarness) -> None:
+    at = await plan(app)
+    await give_answer(app, at, 0)
+    await app.call("delete_guild_scheduled_event", ANN, **at)
+    assert await sent_reminders(app) == []
+    await undo(app, user_id=str(ANN))
+    assert (await read(app, at))["declined_count"] == 1

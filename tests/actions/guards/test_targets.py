@@ -362,6 +362,7 @@ async def test_a_service_that_is_not_running_is_reported(scene: Scene, case: Cas
         for id in ("{notice}", "{forwarded}")
     ),
     rejects("NOT_A_POLL", Request("get_answer_voters")),
+    rejects("NOT_A_POLL", Request("list_poll_non_voters")),
     rejects(
         "BASE_TYPE_CHOICES",
         Request(

@@ -164,8 +164,9 @@ async def test_messages_keep_what_fits_and_name_the_rest(move: ImportEnv) -> Non
     reactions = [ForeignReaction(emoji=item, count=3, users=[eve, eve]) for item in emojis]
     old.say(TALK, [6], reactions=reactions)
     answers = [{"answer_id": id, "poll_media": {"text": "a"}} for id in (7, 9)]
-    results = {"answer_counts": [{"id": 9, "count": 4}]}
+    results = {"answer_counts": [{"id": 9, "count": 4}], "voter_count": 4}
     poll = {"question": {"text": "?"}, "answers": answers, "results": results}
+    poll |= {"allow_multiselect": True}
     old.say(TALK, [7], poll=poll, voters={9: [eve]})
     old.say(TALK, [8], poll=poll | {"expiry": "9000-01-01T00:00:00Z"}, voters={9: [eve]})
     old.say(TALK, [9], type=10, content="")
@@ -188,6 +189,7 @@ async def test_messages_keep_what_fits_and_name_the_rest(move: ImportEnv) -> Non
         "too_many_pins": 2,
     }
     filed, long, rich, saved, stuck, liked, over, running, boost = await read(move, TALK)
+    assert [item["poll"]["results"]["voter_count"] for item in (over, running)] == [4, 1]
     assert [attachment["width"] for attachment in filed["attachments"]] == [40, 2, 3]
     assert filed["content"] == "word1\n[b.exe]\n[c]\n[d]"
     assert (long["content"][:3], len(long["content"])) == ("\ufffd\ufffdx", 4000)

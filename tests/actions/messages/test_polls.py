@@ -7,6 +7,7 @@ import pytest
 from msgspec.structs import replace
 
 from hearth.actions.messages.consumers import unread
+from hearth.actions.messages.polls import votes
 from hearth.actions.messages.polls.votes import end_due_polls
 from hearth.actions.messages.render import try_decode_message
 from hearth.actions.threads.auto_archive import archive_idle
@@ -29,7 +30,7 @@ from hearth.core.operations import Principal
 from hearth.core.permissions import DEFAULT_PERMISSIONS, P
 from hearth.core.serialization import timestamp
 from tests.conformance.facts import response_errors, schema_errors
-from tests.support.actions.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, TEXT, AppHarness
 from tests.support.actions.commands import BOT, add_bots
 from tests.support.actions.interactions import NOBODY, InteractionEnv
 from tests.support.actions.messages import question
@@ -316,3 +317,90 @@ async def test_webhooks_and_interactions_post_polls(app: AppHarness) -> None:
         message["author"]["username"] for message in await play.history() if message["type"] == 46
     ]
     assert authors == ["hook", "robot", "robot", "robot"]
+
+
+async def test_multiple_choice_counts_people(app: AppHarness) -> None:
+    at: Any = await ask(app, allow_multiselect=True)
+
+    async def voter_count() -> int:
+        return (await app.call("get_message", BOB, **at))["poll"]["results"]["voter_count"]
+
+    steps = [(CAT, [1, 2], 1), (CAT, [3], 1), (BOB, [1, 2], 2), (BOB, [], 1), (ANN, [2, 3], 2)]
+    followed = await voter_count()
+    for who, chosen, expected in steps:
+        app.take_events()
+        await vote(app, who, at, *chosen)
+        for name, _, data in await InteractionEnv(app).events():
+            if data.get("changes_voter_count"):
+                followed += 1 if name.endswith("ADD") else -1
+        assert followed == await voter_count() == expected
+    await app.call("poll_expire", BOB, **at)
+    (result,) = await results(app)
+    assert (result["total_votes"], result["total_voters"], await voter_count()) == ("3", "2", 2)
+
+
+async def ask_in(app: AppHarness, channel_id: int | str) -> dict[str, int]:
+    created = await app.call(
+        "create_message", ANN, {"poll": question()}, channel_id=int(channel_id)
+    )
+    return {"channel_id": int(channel_id), "message_id": int(created["id"])}
+
+
+async def non_voters(app: AppHarness, at: Any) -> list[int] | None:
+    users = (await app.call("list_poll_non_voters", ANN, **at))["users"]
+    return users and [int(user["id"]) for user in users]
+
+
+async def test_non_voters_are_people_without_a_vote(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(votes, "BATCH_SIZE", 1)
+    await add_bots(app)
+    at: Any = await ask(app)
+    assert await non_voters(app, at) == [ANN, BOB, CAT]
+    for who in (ANN, CAT):
+        await vote(app, who, at, 3)
+    assert await non_voters(app, at) == [BOB]
+    app.take_events()
+    await app.expect_error(USERS_ONLY, "list_poll_non_voters", BOT, **at)
+    await app.call("leave_guild", BOB, guild_id=GUILD)
+    assert await non_voters(app, at) == []
+
+
+async def test_non_voters_are_only_those_who_can_see_the_poll(app: AppHarness) -> None:
+    hidden = await ask_in(app, HIDDEN)
+    assert await non_voters(app, hidden) == [ANN, CAT]
+    public = await app.call("create_thread", ANN, {"name": "a", "type": 11}, channel_id=HIDDEN)
+    in_public = await ask_in(app, public["id"])
+    assert await non_voters(app, in_public) == [ANN, CAT]
+    for user_id, bits in (
+        (BOB, {"allow": P.VIEW_CHANNEL}),
+        (CAT, {"deny": P.READ_MESSAGE_HISTORY}),
+    ):
+        body = {"type": 1} | {name: str(int(value)) for name, value in bits.items()}
+        place = {"channel_id": HIDDEN, "overwrite_id": user_id}
+        await app.call("set_channel_permission_overwrite", ANN, body, **place)
+    assert await non_voters(app, hidden) == await non_voters(app, in_public) == [ANN, BOB]
+    private = await app.call("create_thread", BOB, {"name": "b", "type": 12}, channel_id=TEXT)
+    await app.call("add_thread_member", BOB, channel_id=int(private["id"]), user_id=ANN)
+    in_private = await ask_in(app, private["id"])
+    assert await non_voters(app, in_private) == [ANN, BOB]
+    with pytest.raises(ApiError):
+        await app.call("list_poll_non_voters", CAT, **in_private)
+    dm = await app.call("create_dm", ANN, {"recipient_id": str(CAT)})
+    assert await non_voters(app, await ask_in(app, dm["id"])) == [ANN, CAT]
+
+
+@pytest.mark.parametrize(("limit", "expected"), [(3, [ANN, BOB, CAT]), (2, None)])
+async def test_a_large_audience_is_not_listed(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch, limit: int, expected: list[int] | None
+) -> None:
+    monkeypatch.setattr(votes, "MAX_POLL_AUDIENCE", limit)
+    assert await non_voters(app, await ask(app)) == expected
+
+
+async def test_guests_are_not_listed_as_non_voters(app: AppHarness) -> None:
+    room = await app.call("create_guild_channel", ANN, {"name": "a", "type": 2}, guild_id=GUILD)
+    at = await ask_in(app, room["id"])
+    await app.add_guest(int(room["id"]), host_id=ANN)
+    assert await non_voters(app, at) == [ANN, BOB, CAT]

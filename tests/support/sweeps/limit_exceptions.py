@@ -18,6 +18,7 @@ UNTRIED = {
     r"users.auth.sso_removals .*": "No request reaches it. `test_sso_removals.py` does.",
     r".* MAX_RESTORATION_COUNT": "It rejects nothing. `test_notices.py` reaches it.",
     r"(moderation|messages).moves.*": "`test_move_rules.py` tries it, with its refusal.",
+    r".* MAX_POLL_AUDIENCE": "It rejects nothing. `test_polls.py` reaches it.",
     r"threads.contact .*": "`test_contact.py` tries it, with its refusal.",
     r"voice.voice_rooms .*": "`test_voice_rooms.py` tries it, with its refusal.",
     r".* MAX_CALENDAR_EVENTS": "It shortens a list. `test_calendars.py` reaches it.",

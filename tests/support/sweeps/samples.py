@@ -141,7 +141,7 @@ add(
 )
 add("add_my_message_reaction", emoji_name="xx:{emoji}")
 add("add_my_message_reaction", emoji_name="xx:{bot_emoji}", by="bot")
-add("create_poll_vote|get_answer_voters|poll_expire", message_id="{poll}")
+add("create_poll_vote|get_answer_voters|list_poll_non_voters|poll_expire", message_id="{poll}")
 add("crosspost_message", channel_id="{news}", message_id="{news_message}")
 add("report_message", message_id="{member_message}")
 add("delete_recent_mention", message_id="{mention}")

@@ -154,7 +154,7 @@ OTHER_NUMBERS = {
         *.FREE_GUESSES *DEVICES *.MAX_FEEDS_PER_GUILD *.MAX_PHRASES core.moderation.automod.*.MAX_*
         net.gateway.member_lists.*.MAX_LISTS net.gateway.member_lists.subscriptions.*
         actions.moderation.undo.*.MAX_ACTIONS *.LAUNCH_JOIN_LIMIT *.feeds.content.MIN_IMAGE_PIXELS
-        *.MAX_GUILD_OVERWRITES core.messages.moves.* *.MAX_PAGE_VERSIONS
+        *.MAX_GUILD_OVERWRITES core.messages.moves.* *.MAX_PAGE_VERSIONS *.MAX_POLL_AUDIENCE
     """,
     "It cuts off a list or a count, and the code does nothing else with the rest.": """
         *.PREVIOUS_MIGRATION_COUNT *.MIN_ROLLBACK_FORMAT

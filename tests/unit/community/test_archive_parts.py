@@ -55,7 +55,7 @@ OMITTED = {
     "WebhookOrigin": "webhook_id application_id avatar creator_id is_greeting",
     "Attachment": "placeholder duration_ms animated waveform",
     "StickerItem": "id format_type",
-    "Poll": "ends_at_ms multiselect counts result_id",
+    "Poll": "ends_at_ms multiselect counts result_id voter_count",
     "PollAnswer": "animated",
     "EmbedObject": "type color timestamp author footer provider",
     "EmbedFieldObject": "inline",

@@ -117,6 +117,9 @@ WRITTEN = {
     "message-v1-webhook.bin": HOOKED,
     "message-v1-interaction.bin": ANSWER,
     "message-v1-poll.bin": POLLED,
+    "message-v1-poll-voters.bin": structs.replace(
+        PLAIN, poll=structs.replace(POLLED.poll, voter_count=3)
+    ),
     "message-v1-forward.bin": FORWARDED,
     "message-v1-claimed.bin": CLAIMED,
     "message-v1-public.bin": structs.replace(PLAIN, public=True),
@@ -145,7 +148,7 @@ TODAY = {
     "message-v1-components.bin",
     "message-v1-greeting.bin",
     "message-v1-interaction-private.bin",
-    "message-v1-poll.bin",
+    "message-v1-poll-voters.bin",
     "message-v1-forward.bin",
     "message-v1-claimed.bin",
     "message-v1-public.bin",

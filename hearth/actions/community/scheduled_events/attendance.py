@@ -2,16 +2,19 @@
 
 from itertools import islice
 
-from msgspec.structs import replace
-
 from hearth.actions.community.scheduled_events.manage import EVENT_PATH
 from hearth.actions.voice.scheduled_events import load_event
-from hearth.core.community.scheduled_events.events import AttendeeAdd, AttendeeRemove
+from hearth.core.community.scheduled_events.events import (
+    AttendeeAdd,
+    AttendeeDecline,
+    AttendeeRemove,
+)
 from hearth.core.community.scheduled_events.forms import (
     MAX_EVENT_TIME_MS,
     AttendancePut,
     AttendeesQuery,
     CountsQuery,
+    OccurrenceAttendancePut,
 )
 from hearth.core.community.scheduled_events.models import Attendance, ScheduledEvent
 from hearth.core.community.scheduled_events.objects import (
@@ -28,6 +31,7 @@ from hearth.core.errors import (
     ApiError,
     invalid_form,
 )
+from hearth.core.events.base import Event
 from hearth.core.guilds.members import member_object
 from hearth.core.ids import raw_ms
 from hearth.core.operations import operation
@@ -90,9 +94,8 @@ async def list_scheduled_event_occurrences(scope: GuildScope) -> list[Occurrence
             scheduled_end_time=optional_timestamp(occurrence.end_ms),
             is_canceled=occurrence.is_canceled,
             has_exception=any(other.id == occurrence.id for other in event.exceptions),
-            attends=my_attendances[occurrence.id].attends
-            if occurrence.id in my_attendances
-            else 0 in my_attendances,
+            attends=_find_answer(my_attendances, occurrence.id) is True,
+            declines=_find_answer(my_attendances, occurrence.id) is False,
         )
         for occurrence in islice(
             iter_occurrences(event), MAX_LISTED_OCCURRENCES if event.is_open else 0
@@ -101,18 +104,13 @@ async def list_scheduled_event_occurrences(scope: GuildScope) -> list[Occurrence
 
 
 @operation("PUT", EVENT_PATH + "/users/@me", lock="call", rate=_RSVP_RATE, extension=True)
-async def attend_scheduled_event(scope: GuildScope) -> AttendanceObject:
-    """Attend an event, or all occurrences of a series. The caller is reminded of each."""
+async def attend_scheduled_event(scope: GuildScope, body: AttendancePut) -> AttendanceObject:
+    """Accept or decline an event, or all occurrences of a series. Attendees are reminded."""
     event = await _require_open_event(scope)
-    attendance = Attendance(
-        event_id=event.id, user_id=scope.caller.user_id, guild_id=event.guild_id
-    )
-    my_attendances = await _load_my_attendances(scope, event)
-    if 0 not in my_attendances:
-        events = [AttendeeAdd(event.channel_id or 0, attendance)]
-        await scope.commit(
-            delete=[*my_attendances.values()], store_only=[attendance], events=events
-        )
+    attendance = _build_attendance(scope, event, 0, attends=bool(body.response))
+    mine = await _load_my_attendances(scope, event)
+    if mine.get(0) != attendance:
+        await _replace_attendances(scope, event, mine, {0: attendance})
     return attendance_object(attendance)
 
 
@@ -120,21 +118,14 @@ async def attend_scheduled_event(scope: GuildScope) -> AttendanceObject:
 async def leave_scheduled_event(scope: GuildScope) -> None:
     """Withdraw all of the caller's RSVPs to an event."""
     event = await load_event(scope)
-    my_attendances = await _load_my_attendances(scope, event)
-    if my_attendances:
-        events = [
-            AttendeeRemove(event.channel_id or 0, replace(attendance, attends=False))
-            for attendance in my_attendances.values()
-            if attendance.attends
-        ]
-        await scope.commit(delete=[*my_attendances.values()], events=events)
+    await _replace_attendances(scope, event, await _load_my_attendances(scope, event), {})
 
 
 @operation("PUT", OCCURRENCE_PATH + "/users/@me", lock="call", rate=_RSVP_RATE, extension=True)
 async def answer_scheduled_event_occurrence(
-    scope: GuildScope, guild_scheduled_event_exception_id: int, body: AttendancePut
+    scope: GuildScope, guild_scheduled_event_exception_id: int, body: OccurrenceAttendancePut
 ) -> AttendanceObject:
-    """Accept or decline one of the next ten occurrences of a series."""
+    """Accept or decline one of the next ten occurrences of a series, or follow the series again."""
     event, occurrence_id = await _require_open_event(scope), guild_scheduled_event_exception_id
     upcoming_ids = {
         occurrence.id for occurrence in islice(iter_occurrences(event), MAX_LISTED_OCCURRENCES)
@@ -142,27 +133,59 @@ async def answer_scheduled_event_occurrence(
     if event.rule is None or occurrence_id not in upcoming_ids:
         text = "Must be one of the next ten occurrences of a series."
         raise invalid_form((("guild_scheduled_event_exception_id",), "BASE_TYPE_CHOICES", text))
-    attendance = Attendance(
+    before = await _load_my_attendances(scope, event)
+    after = {id: attendance for id, attendance in before.items() if id != occurrence_id}
+    series_answer = _find_answer(before, 0)
+    attends = series_answer if body.response is None else bool(body.response)
+    attendance = _build_attendance(scope, event, occurrence_id, attends=bool(attends))
+    if attends != series_answer:
+        after[occurrence_id] = attendance
+    await _replace_attendances(scope, event, before, after)
+    return attendance_object(attendance)
+
+
+def _build_attendance(
+    scope: GuildScope, event: ScheduledEvent, occurrence_id: int, *, attends: bool
+) -> Attendance:
+    return Attendance(
         event_id=event.id,
         occurrence_id=occurrence_id,
         user_id=scope.caller.user_id,
         guild_id=event.guild_id,
-        attends=bool(body.response),
+        attends=attends,
     )
-    my_attendances = await _load_my_attendances(scope, event)
-    if attendance.attends != (
-        my_attendances[occurrence_id].attends
-        if occurrence_id in my_attendances
-        else 0 in my_attendances
-    ):
-        gateway_event = (AttendeeAdd if attendance.attends else AttendeeRemove)(
-            event.channel_id or 0, attendance
-        )
-        if attendance.attends == (0 in my_attendances):
-            await scope.commit(delete=[attendance], events=[gateway_event])
-        else:
-            await scope.commit(store_only=[attendance], events=[gateway_event])
-    return attendance_object(attendance)
+
+
+def _find_answer(mine: dict[int, Attendance], occurrence_id: int) -> bool | None:
+    """Return whether a member attends an occurrence, or None if they haven't said."""
+    attendance = mine.get(occurrence_id) or mine.get(0)
+    return None if attendance is None else attendance.attends
+
+
+async def _replace_attendances(
+    scope: GuildScope,
+    event: ScheduledEvent,
+    before: dict[int, Attendance],
+    after: dict[int, Attendance],
+) -> None:
+    """Commit the caller's RSVPs to an event, and announce each answer that has changed."""
+    if before == after:
+        return
+    events: list[Event] = []
+    for id in sorted(before.keys() | after.keys()):
+        old, new = _find_answer(before, id), _find_answer(after, id)
+        # Libraries ignore the occurrence's ID, and would count the member twice.
+        is_implied = id != 0 and before.get(0) != after.get(0) and not old
+        if old == new or is_implied:
+            continue
+        event_type = AttendeeAdd if new else AttendeeRemove if old else AttendeeDecline
+        answer = _build_attendance(scope, event, id, attends=bool(new))
+        events.append(event_type(event.channel_id or 0, answer))
+    await scope.commit(
+        delete=[attendance for id, attendance in before.items() if id not in after],
+        store_only=[attendance for id, attendance in after.items() if before.get(id) != attendance],
+        events=events,
+    )
 
 
 async def _require_open_event(scope: GuildScope) -> ScheduledEvent:
@@ -189,7 +212,12 @@ async def _list_attendees(
     scope: GuildScope, event: ScheduledEvent, occurrence_id: int, query: AttendeesQuery
 ) -> list[AttendanceObject]:
     attendances = await scope.runtime.metadata.attendees(
-        event.id, occurrence_id, query.limit, before=query.before, after=query.after
+        event.id,
+        occurrence_id,
+        query.limit,
+        before=query.before,
+        after=query.after,
+        attends=not query.declined,
     )
     attendees: list[AttendanceObject] = []
     for attendance in attendances:

@@ -95,7 +95,8 @@ async def list_guild_scheduled_events(
     if query.with_user_count:
         counts = await scope.runtime.metadata.attendee_counts(scope.guild.id)
         for event in rendered:
-            event.user_count = counts.get(int(event.id), 0)
+            event.user_count = counts.get((int(event.id), True), 0)
+            event.declined_count = counts.get((int(event.id), False), UNSET)
     return rendered
 
 
@@ -105,7 +106,9 @@ async def get_guild_scheduled_event(scope: GuildScope, query: EventQuery) -> Sch
     event = await load_event(scope)
     (rendered,) = await _render_events(scope, [event])
     if query.with_user_count:
-        rendered.user_count = await scope.runtime.metadata.attendee_count(event.id, 0)
+        count = scope.runtime.metadata.attendee_count
+        rendered.user_count = await count(event.id, 0)
+        rendered.declined_count = await count(event.id, 0, attends=False) or UNSET
     return rendered
 
 
@@ -401,12 +404,13 @@ async def _render_events(
     await runtime.load_users({event.creator_id for event in events if event.creator_id})
     attendances = await runtime.metadata.member_attendances(scope.guild.id, scope.caller.user_id)
     my_attendances = {
-        attendance.event_id: attendance_object(attendance)
+        (attendance.event_id, attendance.occurrence_id): attendance_object(attendance)
         for attendance in attendances
-        if not attendance.occurrence_id
     }
     rendered: list[ScheduledEventObject] = []
     for event in events:
         rendered.append(scheduled_event_object(event, runtime.cached_user(event.creator_id or 0)))
-        rendered[-1].user_rsvp = my_attendances.get(event.id)
+        rendered[-1].user_rsvp = my_attendances.get((event.id, 0))
+        occurrence_id = current_occurrence(event).id
+        rendered[-1].occurrence_rsvp = my_attendances.get((event.id, occurrence_id), UNSET)
     return rendered

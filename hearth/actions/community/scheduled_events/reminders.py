@@ -50,6 +50,9 @@ async def build_change_reminders(
     user_ids = await _attendee_ids(scope, before, occurrence_id=0)
     rsvps = await scope.runtime.metadata.occurrence_attendances(before.id)
     user_ids |= {rsvp.user_id for rsvp in rsvps if rsvp.attends}
+    if is_moved and after is not None and after.status != CANCELED:
+        # Those who couldn't go may be free at the new time.
+        user_ids |= await _attendee_ids(scope, before, occurrence_id=0, attends=False)
     return await _build(scope, after or before, user_ids - {scope.caller.user_id}, wording)
 
 
@@ -69,6 +72,10 @@ async def build_occurrence_reminders(
         return strings.event_date_moved.format(old=when(old.start_ms), new=when(new.start_ms))
 
     user_ids = await _attendee_ids(scope, before, old.id)
+    if not old.is_canceled and not new.is_canceled:
+        # Those who couldn't go on this date may be free at the new time.
+        rsvps = await scope.runtime.metadata.occurrence_attendances(before.id)
+        user_ids |= {rsvp.user_id for rsvp in rsvps if rsvp.occurrence_id == old.id}
     return await _build(scope, after, user_ids - {scope.caller.user_id}, wording)
 
 
@@ -91,11 +98,15 @@ def _describe_change(
     return None
 
 
-async def _attendee_ids(scope: GuildScope, event: ScheduledEvent, occurrence_id: int) -> set[int]:
-    """Return who attends an occurrence, or the series for 0."""
+async def _attendee_ids(
+    scope: GuildScope, event: ScheduledEvent, occurrence_id: int, *, attends: bool = True
+) -> set[int]:
+    """Return who attends, or else declines, an occurrence or the series (0)."""
     metadata, last = scope.runtime.metadata, 0
     user_ids: set[int] = set()
-    while batch := await metadata.attendees(event.id, occurrence_id, BATCH_SIZE, after=last):
+    while batch := await metadata.attendees(
+        event.id, occurrence_id, BATCH_SIZE, after=last, attends=attends
+    ):
         user_ids.update(attendance.user_id for attendance in batch)
         last = batch[-1].user_id
     return user_ids

@@ -42,6 +42,7 @@ async def compose_poll(scope: ChannelScope, form: PollCreate) -> Poll:
         answers=tuple(answers),
         ends_at_ms=scope.runtime.wall_ms() + (form.duration or DEFAULT_DURATION_HOURS) * HOUR_MS,
         multiselect=bool(form.allow_multiselect),
+        voter_count=0 if form.allow_multiselect else None,
     )
 
 

@@ -7,6 +7,7 @@ from msgspec.structs import replace
 from hearth.actions.messages.edit import post_change
 from hearth.actions.messages.polls.create import schedule_poll_end
 from hearth.actions.messages.render import (
+    count_voters,
     get_referenced_message,
     load_message,
     load_message_users,
@@ -23,11 +24,15 @@ from hearth.core.errors import (
     ApiError,
     invalid_form,
 )
+from hearth.core.guilds.readers import scan_readers
 from hearth.core.messages.events import MessageCreate, MessageUpdate
 from hearth.core.messages.log import EntryExistsError, EntryKind, EntryNotFoundError, LogEntry
 from hearth.core.messages.models import Message, MessageObject, MessageReference, MessageType
 from hearth.core.messages.polls.events import PollVoteAdd, PollVoteRemove
 from hearth.core.messages.polls.models import (
+    MAX_POLL_AUDIENCE,
+    VOTER_MARK,
+    NonVotersObject,
     OpenPoll,
     Poll,
     PollVoteForm,
@@ -46,6 +51,7 @@ from hearth.runtime.moderation.dm_gate import dm_error
 from hearth.runtime.moderation.paused import is_paused
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import ChannelScope, MessageScope
+from hearth.util.batches import paced
 
 PATH = "/channels/{channel_id}/polls/{message_id}"
 
@@ -102,27 +108,37 @@ async def _vote(scope: ChannelScope, message_id: int, chosen: list[int]) -> None
     if {*before} - {*chosen}:
         runtime.stamps.require_changeable([message_id])
     # Add before removing: on a full disk the addition fails and the old vote survives.
-    changes = [
-        *((EntryKind.MARK, PollVoteAdd, id) for id in sorted({*chosen}) if id not in before),
-        *((EntryKind.UNMARK, PollVoteRemove, id) for id in before if id not in chosen),
+    events = [
+        *(
+            PollVoteAdd(channel_id, message_id, caller_id, id)
+            for id in sorted({*chosen} - {*before})
+        ),
+        *(
+            PollVoteRemove(channel_id, message_id, caller_id, id)
+            for id in before
+            if id not in chosen
+        ),
     ]
+    changes: list[tuple[EntryKind, bytes, list[PollVoteAdd]]] = []
+    if poll.voter_count is not None and bool(chosen) != bool(before):
+        changes.append((EntryKind.MARK if chosen else EntryKind.UNMARK, VOTER_MARK, []))
+        events[0] = replace(events[0], changes_voters=True)
+    for event in events:
+        kind = EntryKind.UNMARK if isinstance(event, PollVoteRemove) else EntryKind.MARK
+        changes.append((kind, vote_mark(event.answer_id), [event]))
     posted: list[asyncio.Future[None]] = []
-    for kind, event_type, id in changes:
+    for kind, name, published in changes:
         entry = LogEntry(
             kind,
             channel_id,
             message_id,
-            name=vote_mark(id),
+            name=name,
             user_id=caller_id,
             at_ms=runtime.wall_ms(),
             uses_reserve=bool(posted),
             has_next=len(posted) + 1 < len(changes),
         )
-        posted.append(
-            runtime.append(
-                scope.aggregate, entry, event_type(channel_id, message_id, caller_id, id)
-            )
-        )
+        posted.append(runtime.append(scope.aggregate, entry, *published))
     for outcome in await asyncio.gather(*posted, return_exceptions=True):
         if outcome is not None and not isinstance(outcome, EntryNotFoundError | EntryExistsError):
             raise outcome
@@ -154,6 +170,46 @@ async def get_answer_voters(
     )
     await runtime.load_users(users)
     return VotersObject([user_json(runtime.user(user_id)) for user_id in users])
+
+
+@operation(
+    "GET", f"{PATH}/non-voters", needs=P.READ_MESSAGE_HISTORY, rate=Rate(10, per=10), extension=True
+)
+async def list_poll_non_voters(scope: MessageScope, message_id: int) -> NonVotersObject:
+    """List the people who can see a poll and haven't voted, ordered by ID. Bots can't ask."""
+    scope.require_human()
+    await load_message(scope, message_id)
+    _, poll = _require_poll(scope, message_id)
+    user_ids: list[int] = []
+    async for user_id in paced(scan_readers(scope.snapshot, scope.channel)):
+        if user_id is not None:
+            user_ids.append(user_id)
+        if len(user_ids) > MAX_POLL_AUDIENCE:
+            return NonVotersObject(None)
+    user_ids.sort()
+    for answer_id in poll.answer_ids:
+        user_ids = await _without_mark(scope, message_id, vote_mark(answer_id), user_ids)
+    await scope.runtime.load_users(user_ids)
+    users = map(scope.runtime.user, user_ids)
+    return NonVotersObject([user_json(user) for user in users if not user.bot])
+
+
+async def _without_mark(
+    scope: ChannelScope, message_id: int, name: bytes, user_ids: list[int]
+) -> list[int]:
+    """Return those of the sorted users who haven't set a mark."""
+    marked: set[int] = set()
+    unchecked = user_ids
+    # A channel that used to be public can have many more voters than readers.
+    while unchecked:
+        page = await scope.runtime.log.mark_users(
+            scope.channel.id, message_id, name, unchecked[0] - 1, BATCH_SIZE
+        )
+        marked.update(page)
+        if len(page) < BATCH_SIZE:
+            break
+        unchecked = [id for id in unchecked if id > page[-1]]
+    return [id for id in user_ids if id not in marked]
 
 
 # Ending polls
@@ -230,6 +286,8 @@ async def _tally_votes(scope: ChannelScope, message_id: int) -> tuple[Message, P
     await load_message_users(runtime, [message, get_referenced_message(scope, message)])
     counts, _ = poll_votes(poll, marks_by_id.get(message_id))
     poll = replace(closed, counts=tuple(counts), result_id=runtime.make_id())
+    if poll.voter_count is not None:
+        poll = replace(poll, voter_count=count_voters(marks_by_id.get(message_id)))
     # Read the message again: a link preview may have come in.
     message = replace(require_message(scope, message_id), poll=poll)
     entry = LogEntry(EntryKind.UPDATE, message.channel_id, message_id, encode_record(message))

@@ -95,7 +95,15 @@ class AttendeeAdd(Event):
 
 @event("GUILD_SCHEDULED_EVENT_USER_REMOVE", intent=_INTENT, to="place")
 class AttendeeRemove(AttendeeAdd):
-    """A member withdrew their RSVP, or declined one occurrence."""
+    """A member no longer attends an event, or one occurrence of it."""
+
+
+@event("GUILD_SCHEDULED_EVENT_USER_DECLINE", intent=USERS_ONLY_INTENT, to="place")
+class AttendeeDecline(AttendeeAdd):
+    """A member who wasn't attending said that they can't go, or took that back.
+
+    Bots count the other two events, so they must not get either of them for this.
+    """
 
 
 @event("GUILD_SCHEDULED_EVENT_REMINDER", intent=USERS_ONLY_INTENT, to="user")

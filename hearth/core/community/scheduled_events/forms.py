@@ -172,9 +172,15 @@ class ExceptionCreate(ExceptionPatch, kw_only=True):
 
 
 class AttendancePut(Struct, kw_only=True):
-    """Request body for answer_scheduled_event_occurrence: 1 to attend, 0 to decline."""
+    """An RSVP in a request: 1 to attend, 0 to decline."""
 
     response: Literal[0, 1] = 1
+
+
+class OccurrenceAttendancePut(Struct, kw_only=True):
+    """An RSVP to one occurrence in a request. Null follows the RSVP to the series."""
+
+    response: Literal[0, 1] | None = 1
 
 
 class EventQuery(Struct, kw_only=True):
@@ -187,6 +193,8 @@ class AttendeesQuery(Struct, kw_only=True):
     """Query parameters for the lists of attendees."""
 
     with_member: bool = False
+    declined: bool = False
+    """List those who can't go instead. A Hearth extension."""
     limit: Annotated[int, Meta(ge=1, le=100)] = 100
     before: Snowflake | None = None
     after: Snowflake | None = None

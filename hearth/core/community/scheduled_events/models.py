@@ -106,7 +106,8 @@ class ScheduledEvent(Struct, frozen=True, gc=False, kw_only=True):
 class Attendance(Struct, frozen=True, gc=False, kw_only=True):
     """A member's RSVP, which is deleted when the member leaves.
 
-    With an `occurrence_id`, it overrides the series RSVP for that occurrence.
+    Without `attends`, the member can't go. With an `occurrence_id`, it overrides the series RSVP
+    for that occurrence.
     """
 
     event_id: int

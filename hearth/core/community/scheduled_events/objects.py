@@ -50,7 +50,7 @@ class ExceptionObject(Struct, gc=False, kw_only=True):
 
 
 class AttendanceObject(Struct, gc=False, kw_only=True):
-    """A member's RSVP. `response` is 1 for attending. Only gateway events have `guild_id`."""
+    """A member's RSVP: 1 for "Interested", 0 for "Can't go". Only events have `guild_id`."""
 
     guild_scheduled_event_id: str
     guild_scheduled_event_exception_id: str | None
@@ -89,10 +89,14 @@ class ScheduledEventObject(Struct, gc=False, kw_only=True):
     creator: UserObject | UnsetType = UNSET
     user_count: int | UnsetType = UNSET
     user_rsvp: AttendanceObject | UnsetType | None = UNSET
+    declined_count: int | UnsetType = UNSET
+    """How many members can't go, if any. A Hearth extension, like the next field."""
+    occurrence_rsvp: AttendanceObject | UnsetType = UNSET
+    """The caller's own RSVP to the current occurrence of a series."""
 
 
 class OccurrenceObject(Struct, gc=False, kw_only=True):
-    """One date of an event, and whether the caller attends it."""
+    """One date of an event, and the caller's RSVP to it or else to its series."""
 
     event_exception_id: str
     original_scheduled_start_time: str
@@ -101,6 +105,7 @@ class OccurrenceObject(Struct, gc=False, kw_only=True):
     is_canceled: bool
     has_exception: bool
     attends: bool
+    declines: bool
 
 
 class AttendeeCountsObject(Struct, gc=False, kw_only=True):

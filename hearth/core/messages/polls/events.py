@@ -13,6 +13,8 @@ class PollVoteAdd(Event):
     message_id: int
     user: int
     answer_id: int
+    changes_voters: bool = False
+    """Whether this adds the user's first vote in a multiple-choice poll, or removes their last."""
 
     @property
     def channel_id(self) -> int:
@@ -24,6 +26,7 @@ class PollVoteAdd(Event):
             "channel_id": str(self.channel),
             "message_id": str(self.message_id),
             "answer_id": self.answer_id,
+            **({"changes_voter_count": True} if self.changes_voters else {}),
             **guild_id_field(context),
         }
 

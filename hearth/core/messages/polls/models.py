@@ -1,7 +1,7 @@
 """Stored, request and response models for polls (Discord reference, "Poll resource").
 
 The poll is part of its message's record. The log stores each vote as a mark named `v` plus the
-answer ID.
+answer ID. A multiple-choice poll also has one `VOTER_MARK` for each user who has a vote.
 """
 
 from collections.abc import Iterator, Sequence
@@ -21,6 +21,12 @@ MAX_ANSWERS = 10
 
 DEFAULT_DURATION_HOURS, MAX_DURATION_HOURS = 24, 768
 """How long a poll is open."""
+
+MAX_POLL_AUDIENCE = 500
+"""If more people can see a poll, those who haven't voted aren't listed."""
+
+VOTER_MARK = b"v0"
+"""Its tally counts people, so that showing a poll never has to read its votes."""
 
 
 class PollAnswer(Struct, frozen=True, gc=False, array_like=True):
@@ -52,6 +58,8 @@ class Poll(Struct, frozen=True, gc=False, array_like=True, kw_only=True):
     multiselect: bool = False
     counts: tuple[int, ...] | None = None
     result_id: int | None = None
+    voter_count: int | None = None
+    """The people who voted, or 0 until they are counted. None if the poll sets no `VOTER_MARK`."""
 
     @property
     def answer_ids(self) -> range:
@@ -118,6 +126,8 @@ class PollResultsObject(Struct, gc=False):
 
     answer_counts: list[AnswerCountObject]
     is_finalized: bool
+    voter_count: int | UnsetType = UNSET
+    """The number of people who voted in a multiple-choice poll. A Hearth extension."""
 
 
 class PollObject(Struct, gc=False, kw_only=True):
@@ -137,6 +147,12 @@ class VotersObject(Struct, gc=False):
     users: list[UserObject]
 
 
+class NonVotersObject(Struct, gc=False):
+    """The people who can see a poll and haven't voted. Null if more than 500 can see it."""
+
+    users: list[UserObject] | None
+
+
 def poll_object(poll: Poll) -> PollObject:
     """Return a poll with its final result, or without any votes."""
     rendered = PollObject(
@@ -148,13 +164,15 @@ def poll_object(poll: Poll) -> PollObject:
         expiry=timestamp(poll.ends_at_ms),
         allow_multiselect=poll.multiselect,
     )
-    rendered.results = results_object(poll, (), ())
+    rendered.results = results_object(poll, (), (), live_voter_count=0)
     return rendered
 
 
-def results_object(poll: Poll, counts: Sequence[int], mine: Sequence[int]) -> PollResultsObject:
+def results_object(
+    poll: Poll, counts: Sequence[int], mine: Sequence[int], *, live_voter_count: int
+) -> PollResultsObject:
     """Return the votes of a poll: its final ones, else `counts`. `mine` are IDs of answers."""
-    return PollResultsObject(
+    results = PollResultsObject(
         [
             AnswerCountObject(id, count, id in mine)
             for id, count in enumerate(poll.counts or counts, 1)
@@ -162,6 +180,9 @@ def results_object(poll: Poll, counts: Sequence[int], mine: Sequence[int]) -> Po
         ],
         is_finalized=poll.counts is not None,
     )
+    if poll.voter_count is not None:
+        results.voter_count = poll.voter_count if results.is_finalized else live_voter_count
+    return results
 
 
 def result_embeds(poll: Poll) -> bytes:
@@ -172,6 +193,7 @@ def result_embeds(poll: Poll) -> bytes:
         "poll_question_text": poll.question,
         "victor_answer_votes": top_count,
         "total_votes": sum(counts),
+        "total_voters": poll.voter_count,
     }
     if top_count and counts.count(top_count) == 1:
         victor = poll.answers[counts.index(top_count)]

@@ -224,9 +224,11 @@ def _event(
         case ReactionRemoveAll.name:
             event = ReactionRemoveAll(*place)
         case PollVoteAdd.name:
-            event = PollVoteAdd(*place, outline.user_id, outline.answer_id)
+            event = PollVoteAdd(*place, outline.user_id, outline.answer_id, outline.changes_voters)
         case PollVoteRemove.name:
-            event = PollVoteRemove(*place, outline.user_id, outline.answer_id)
+            event = PollVoteRemove(
+                *place, outline.user_id, outline.answer_id, outline.changes_voters
+            )
         case ChannelPinsUpdate.name:
             event = ChannelPinsUpdate(place[0])
         case _:

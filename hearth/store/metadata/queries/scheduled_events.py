@@ -8,12 +8,12 @@ from hearth.store.metadata.tables import Table
 SCHEDULED_EVENTS = Table(ScheduledEvent, "scheduled_events", ids=["id"])
 ATTENDANCES = Table(Attendance, "attendances", ["event_id", "user_id", "occurrence_id"])
 
-_ATTENDING = (
-    "WHERE event_id = ? AND attends = 1 AND (occurrence_id = ? OR occurrence_id = 0 AND NOT EXISTS"
+_ANSWERED = (
+    "WHERE event_id = ? AND attends = ? AND (occurrence_id = ? OR occurrence_id = 0 AND NOT EXISTS"
     " (SELECT 1 FROM attendances own WHERE own.event_id = attendances.event_id"
     " AND own.occurrence_id = ? AND own.user_id = attendances.user_id))"
 )
-"""Matches users who accepted the occurrence, or accepted the series and did not override it."""
+"""Matches users who gave an answer for the occurrence, or for the series without overriding it."""
 
 
 class ScheduledEventQueries(BaseQueries):
@@ -48,32 +48,47 @@ class ScheduledEventQueries(BaseQueries):
         *,
         before: int | None = None,
         after: int | None = None,
+        attends: bool = True,
     ) -> list[Attendance]:
         """Return who attends an occurrence, or the series for 0, ordered by ID.
 
-        With `before`, these are the last ones before this user.
+        With `before`, these are the last ones before this user. Without `attends`, they are those
+        who can't go.
         """
         comparison = "> ? ORDER BY user_id" if before is None else "< ? ORDER BY user_id DESC"
         boundary = after or 0 if before is None else before
-        clause = f"{_ATTENDING} AND user_id {comparison} LIMIT ?"
+        clause = f"{_ANSWERED} AND user_id {comparison} LIMIT ?"
         rows = await self._few(
-            ATTENDANCES, clause, event_id, occurrence_id, occurrence_id, boundary, limit
+            ATTENDANCES,
+            clause,
+            event_id,
+            int(attends),
+            occurrence_id,
+            occurrence_id,
+            boundary,
+            limit,
         )
         return rows if before is None else rows[::-1]
 
-    async def attendee_count(self, event_id: int, occurrence_id: int) -> int:
-        """Return the number of users who attend an occurrence, or the series for 0."""
-        statement = f"SELECT count(*) FROM attendances {_ATTENDING}"  # noqa: S608
-        return await self._value(statement, event_id, occurrence_id, occurrence_id) or 0
+    async def attendee_count(
+        self, event_id: int, occurrence_id: int, *, attends: bool = True
+    ) -> int:
+        """Count the users who attend, or else decline, an occurrence or the series (0)."""
+        statement = f"SELECT count(*) FROM attendances {_ANSWERED}"  # noqa: S608
+        return (
+            await self._value(statement, event_id, int(attends), occurrence_id, occurrence_id) or 0
+        )
 
-    async def attendee_counts(self, guild_id: int) -> dict[int, int]:
-        """Return the number of attendees for each open event of a guild that has some."""
+    async def attendee_counts(self, guild_id: int) -> dict[tuple[int, bool], int]:
+        """Return the number of RSVPs to a guild's open events, by event ID and `attends`."""
         statement = (
-            "SELECT e.id, count(*) FROM scheduled_events e JOIN attendances a ON a.event_id = e.id"
-            " WHERE e.guild_id = ? AND e.status <= ? AND a.occurrence_id = 0 GROUP BY e.id"
+            "SELECT e.id, a.attends, count(*) FROM scheduled_events e"
+            " JOIN attendances a ON a.event_id = e.id"
+            " WHERE e.guild_id = ? AND e.status <= ? AND a.occurrence_id = 0"
+            " GROUP BY e.id, a.attends"
         )
         rows = await self._database.read(lambda c: c.all(statement, (guild_id, ACTIVE)))
-        return {row[0]: row[1] for row in rows}
+        return {(row[0], bool(row[1])): row[2] for row in rows}
 
     async def member_attendances(self, guild_id: int, user_id: int) -> list[Attendance]:
         """Return a member's RSVPs in a guild."""

@@ -180,6 +180,7 @@ export const guildRows: Table = {
     GUILD_SCHEDULED_EVENT_DELETE: changesEvents(event("1", "fair"), ["quiz", "walk"]),
     GUILD_SCHEDULED_EVENT_USER_ADD: reloadsAttendees,
     GUILD_SCHEDULED_EVENT_USER_REMOVE: reloadsAttendees,
+    GUILD_SCHEDULED_EVENT_USER_DECLINE: reloadsAttendees,
   },
   "store/moderation/audit.ts": {
     GUILD_AUDIT_LOG_ENTRY_CREATE: ({ sets }) => sets({ id: NEW, guild_id: GUILD }, lastAudit, { id: NEW, guild_id: GUILD }),

@@ -29,13 +29,18 @@ export async function deleteEvent(event: Planned): Promise<void> {
   await request("DELETE", pathOf(event));
 }
 
-export async function attend(event: Planned, on: boolean): Promise<void> {
-  await request(on ? "PUT" : "DELETE", `${pathOf(event)}/users/@me`);
+/** Answer for an event or all of its dates. Null withdraws the answer. */
+export async function attend(event: Planned, response: number | null): Promise<void> {
+  if (response === null) await request("DELETE", `${pathOf(event)}/users/@me`);
+  else await request("PUT", `${pathOf(event)}/users/@me`, { body: { response } });
 }
 
-/** Return the IDs of the first hundred people who attend. */
-export async function listAttendees(event: Planned): Promise<Id[]> {
-  const found = await request<{ user: User }[]>("GET", `${pathOf(event)}/users`);
+/** Return the IDs of the first hundred people who attend an event or one of its dates, or who can't go. */
+export async function listAttendees(event: Planned, declined: boolean, dateId?: Id): Promise<Id[]> {
+  const query = { declined };
+  const found = await (dateId
+    ? request<{ user: User }[]>("GET", `${pathOf(event)}/${dateId}/users`, { query })
+    : request<{ user: User }[]>("GET", `${pathOf(event)}/users`, { query }));
   for (const { user } of found) learn(user);
   return found.map(({ user }) => user.id);
 }
@@ -44,8 +49,9 @@ export function listDates(event: Planned): Promise<Occurrence[]> {
   return request<Occurrence[]>("GET", `${pathOf(event)}/occurrences`);
 }
 
-export async function attendDate(event: Planned, date: Occurrence, on: boolean): Promise<void> {
-  await request("PUT", `${pathOf(event)}/${date.event_exception_id}/users/@me`, { body: { response: Number(on) } });
+/** Answer for one date. With null, the answer for its series counts again. */
+export async function attendDate(event: Planned, dateId: Id, response: number | null): Promise<void> {
+  await request("PUT", `${pathOf(event)}/${dateId}/users/@me`, { body: { response } });
 }
 
 export function downloadEvent(event: Planned): Promise<Blob> {

@@ -1,6 +1,8 @@
 // Creates and ends polls, votes, and lists voters.
 import { request } from "../../api/client.ts";
 import { myAnswers } from "../../core/messages/polls.ts";
+import { timeAnswer } from "../../core/messages/pollTimes.ts";
+import { serverNow } from "../../core/time/serverClock.ts";
 import type { Emoji, Id, Message, User } from "../../core/api/types.ts";
 import { polls } from "../../i18n/polls.ts";
 import { apply } from "../../store/index.ts";
@@ -13,6 +15,8 @@ import { requestDurably } from "./unfinished.ts";
 export interface PollForm {
   question: string;
   answers: { text: string; emoji: Emoji | null }[];
+  /** The answers of a date poll, as the values of date fields. */
+  times?: string[];
   hours: number;
   multiple: boolean;
 }
@@ -24,10 +28,13 @@ const voting = new Map<Id, { latest: number[]; accepted: number[] }>();
 
 /** Post a poll. */
 export async function createPoll(channelId: Id, form: PollForm, consent: boolean): Promise<void> {
-  const labels = new Set(form.answers.map(({ text, emoji }) => JSON.stringify([text.trim(), emoji?.id ?? emoji?.name])));
+  const times = form.times?.map(Date.parse).sort((a, b) => a - b);
+  if (times?.some((ms) => ms <= serverNow())) throw new Error(polls.form.past);
+  const given = times?.map((ms) => ({ text: timeAnswer(ms), emoji: null })) ?? form.answers;
+  const labels = new Set(given.map(({ text, emoji }) => JSON.stringify([text.trim(), emoji?.id ?? emoji?.name])));
   // A poll can't be edited, and equal answers would split their votes.
-  if (labels.size < form.answers.length) throw new Error(polls.form.duplicate);
-  const answers = form.answers.map((poll_media) => ({ poll_media }));
+  if (labels.size < given.length) throw new Error(polls.form.duplicate);
+  const answers = given.map((poll_media) => ({ poll_media }));
   const poll = { question: { text: form.question }, answers, duration: form.hours, allow_multiselect: form.multiple };
   apply("MESSAGE_CREATE", await postMessage(channelId, { poll, archive_consent: consent }));
 }
@@ -55,7 +62,16 @@ export async function endPoll(message: Message): Promise<void> {
 
 /** Return people who voted for an answer, by ID. */
 export async function listVoters(message: Message, answerId: number, after?: Id): Promise<User[]> {
-  const { users } = await request<{ users: User[] }>("GET", `${path(message)}/answers/${answerId}`, { query: { limit: 100, after } });
+  const { users } = await request<{ users: User[] }>("GET", `${path(message)}/answers/${answerId}`, {
+    query: { limit: 100, after },
+  });
   users.forEach(learn);
+  return users;
+}
+
+/** Return the people who can see a poll and haven't voted, or null if too many can see it. */
+export async function listNonVoters(message: Message): Promise<User[] | null> {
+  const { users } = await request<{ users: User[] | null }>("GET", `${path(message)}/non-voters`);
+  users?.forEach(learn);
   return users;
 }

@@ -5,6 +5,7 @@ import { wallClock } from "../time/zones.ts";
 
 export const Where = { STAGE: 1, VOICE: 2, ELSEWHERE: 3 } as const;
 export const Status = { SCHEDULED: 1, ACTIVE: 2, COMPLETED: 3, CANCELED: 4 } as const;
+export const Rsvp = { CANT_GO: 0, INTERESTED: 1 } as const;
 const Frequency = { YEARLY: 0, MONTHLY: 1, WEEKLY: 2, DAILY: 3 } as const;
 
 export interface Rule {
@@ -33,10 +34,13 @@ export interface Planned {
   entity_type: number;
   entity_metadata: { location: string } | null;
   recurrence_rule: Rule | null;
-  /** The last three are in replies only. */
+  /** The rest are in replies only. */
   creator?: User;
   user_count?: number;
-  user_rsvp?: object | null;
+  declined_count?: number;
+  user_rsvp?: { response: number } | null;
+  /** The person's own answer for the next date of a series. */
+  occurrence_rsvp?: { response: number };
 }
 
 /** One date of a series. */
@@ -48,9 +52,21 @@ export interface Occurrence {
   is_canceled: boolean;
   has_exception: boolean;
   attends: boolean;
+  declines: boolean;
 }
 
-export const RHYTHMS = ["never", "daily", "weekdays", "weekly", "fortnightly", "monthlyWeekday", "monthlyLastWeekday", "monthlyDay", "monthlyLastDay", "yearly"] as const;
+export const RHYTHMS = [
+  "never",
+  "daily",
+  "weekdays",
+  "weekly",
+  "fortnightly",
+  "monthlyWeekday",
+  "monthlyLastWeekday",
+  "monthlyDay",
+  "monthlyLastDay",
+  "yearly",
+] as const;
 /** Only bots create `custom` rules. */
 export type Rhythm = (typeof RHYTHMS)[number] | "custom";
 

@@ -15,7 +15,21 @@ test("events keep the votes so far, and the final result keeps the own vote", ()
   const poll = withVotes(bare, undefined);
   countVote(poll, 1, true, true);
   expect(withVotes(bare, poll)).toEqual(poll);
-  const final = withVotes({ ...bare, results: { is_finalized: true, answer_counts: [{ id: 1, count: 7, me_voted: false }] } }, poll);
+  const final = withVotes(
+    { ...bare, results: { is_finalized: true, answer_counts: [{ id: 1, count: 7, me_voted: false }] } },
+    poll,
+  );
   countVote(final, 1, true, false);
   expect([myAnswers(final), final.results?.answer_counts[0]?.count]).toEqual([[1], 7]);
+});
+
+test("a person counts once, from their first vote to the removal of their last", () => {
+  const poll: Poll = { ...bare, results: { is_finalized: false, answer_counts: [], voter_count: 0 } };
+  const count = (id: number, on: boolean, mine: boolean, changesVoters = false) => {
+    countVote(poll, id, on, mine, changesVoters);
+    return poll.results?.voter_count;
+  };
+  expect([count(1, true, true), count(1, true, true, true), count(2, true, true)]).toEqual([1, 1, 1]);
+  expect([count(1, true, false, true), count(2, true, false)]).toEqual([2, 2]);
+  expect([count(1, false, true), count(2, false, true), count(2, false, true, true)]).toEqual([2, 1, 1]);
 });

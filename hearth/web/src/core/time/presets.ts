@@ -16,6 +16,10 @@ export function moveToDay(start: string, day: string, nowMs: number): string {
   return Date.parse(moved) > nowMs ? moved : fieldTime(new Date(nowMs + HOUR_MS).setMinutes(0));
 }
 
+/** Return the same clock time one day later, also across a change of daylight saving. */
+export const nextDay = (start: string): string =>
+  fieldTime(new Date(`${start.slice(0, 10)}T12:00`).setHours(36)).slice(0, 10) + start.slice(10);
+
 /** Return the usual starts that are still to come on the day of `start`. */
 export function startTimes(start: string, nowMs: number): string[] {
   return START_TIMES.map((time) => start.slice(0, 11) + time).filter((value) => Date.parse(value) > nowMs);

@@ -12,7 +12,14 @@ export type Asked =
   | { kind: "invite"; channelId: Id }
   | { kind: "notify"; guildId?: Id; channelId?: Id }
   | { kind: "mute"; at: Spot; guildId?: Id; channelId?: Id }
-  | { kind: "moderate"; guildId: Id; userId: Id; what: "kick" | "ban" | "timeout" | "messages" | "rename"; reason?: string; seconds?: number }
+  | {
+      kind: "moderate";
+      guildId: Id;
+      userId: Id;
+      what: "kick" | "ban" | "timeout" | "messages" | "rename";
+      reason?: string;
+      seconds?: number;
+    }
   | { kind: "person"; guildId: Id; userId: Id }
   | { kind: "access"; guildId: Id; userId: Id }
   | { kind: "claim"; guildId: Id; authorId?: Id }
@@ -25,7 +32,7 @@ export type Asked =
   | { kind: "editThread"; channelId: Id }
   | { kind: "chooseAnswer"; channelId: Id }
   | { kind: "threadPeople"; channelId: Id }
-  | { kind: "events"; guildId: Id; eventId?: Id; create?: boolean }
+  | { kind: "events"; guildId: Id; eventId?: Id; create?: boolean; startMs?: number }
   | { kind: "dm" }
   | { kind: "group"; channelId: Id }
   | { kind: "people"; channelId: Id }

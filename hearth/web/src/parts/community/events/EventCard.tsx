@@ -1,7 +1,7 @@
 // One event: its time, place and description, and what the person can do with it.
 import { createSignal, type JSX, Show } from "solid-js";
 import { createInvite } from "../../../actions/guilds/guilds.ts";
-import { attend, changeEvent, deleteEvent, downloadEvent } from "../../../actions/community/planned.ts";
+import { changeEvent, deleteEvent, downloadEvent } from "../../../actions/community/planned.ts";
 import { join } from "../../../actions/voice/voice.ts";
 import { coverUrl, type Planned, Status } from "../../../core/community/planned.ts";
 import { events as text } from "../../../i18n/events.ts";
@@ -18,8 +18,9 @@ import { confirm } from "../../shell/dialogs.ts";
 import { saveFile } from "../../shell/saveFile.ts";
 import { Markdown } from "../../messages/markup/Markdown.tsx";
 import styles from "./Events.module.css";
+import { RsvpButtons } from "./Rsvp.tsx";
 import { describeRule } from "./rhythms.ts";
-import { answer, iconOf, mayChange, placeOf, whenOf } from "./words.ts";
+import { iconOf, mayChange, placeOf, whenOf } from "./words.ts";
 
 const WEEK_S = 604_800;
 
@@ -118,6 +119,7 @@ export function EventCard(props: {
           </span>
           <span>
             <Icon name="people" size={16} /> {text.attendees({ count: event.user_count ?? 0 })}
+            <Show when={event.declined_count}>{(count) => <> · {text.declined({ count: count() })}</>}</Show>
           </span>
         </p>
         <div class={styles.buttons}>
@@ -126,14 +128,7 @@ export function EventCard(props: {
               {text.join}
             </Button>
           </Show>
-          <Button
-            class={styles.attend}
-            icon={event.user_rsvp ? "check" : "bell"}
-            aria-pressed={!!event.user_rsvp}
-            onClick={() => run(() => answer(event, () => attend(event, !event.user_rsvp)))}
-          >
-            {event.user_rsvp ? text.attending : text.attend}
-          </Button>
+          <RsvpButtons event={event} run={run} />
           <Show when={!props.whole}>
             <Button kind="quiet" onClick={props.onOpen}>
               {text.details}

@@ -24,10 +24,18 @@ import { GradualFor } from "../../../ui/Gradual.tsx";
 /** While many people answer, the list is loaded again once in this time. */
 const FRESH_MS = 2000;
 
-export function Events(props: { guildId: Id; eventId?: Id; create?: boolean; onClose: () => void }): JSX.Element {
+export function Events(props: {
+  guildId: Id;
+  eventId?: Id;
+  create?: boolean;
+  startMs?: number;
+  onClose: () => void;
+}): JSX.Element {
   const { guildId } = props;
   const [openId, setOpenId] = createSignal(props.eventId);
-  const [form, setForm] = createSignal<{ event?: Planned } | null>(props.create ? {} : null);
+  const [form, setForm] = createSignal<{ event?: Planned; startMs?: number } | null>(
+    props.create ? { startMs: props.startMs } : null,
+  );
   const [list, setList] = createStore<Planned[]>([]);
   const [error, setError] = createSignal("");
   // Each load counts, so that the details of an event follow it.
@@ -115,10 +123,11 @@ export function Events(props: { guildId: Id; eventId?: Id; create?: boolean; onC
         </Show>
       </Dialog>
       <Show when={form()} keyed>
-        {({ event }) => (
+        {({ event, startMs }) => (
           <EventForm
             guildId={guildId}
             event={event}
+            startMs={startMs}
             onSaved={() => void (setForm(null), reload())}
             onClose={() => setForm(null)}
           />

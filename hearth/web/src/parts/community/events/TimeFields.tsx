@@ -22,11 +22,11 @@ function dayPreset(day: string, daysAhead: number): Preset {
   return [day, name.replace(/^./u, (first) => first.toLocaleUpperCase(wordLocale))];
 }
 
-export function StartField(props: Props): JSX.Element {
+export function StartField(props: Props & { label?: string }): JSX.Element {
   const times = () => startTimes(props.value, now()).map((time): Preset => [time, clockTime(Date.parse(time))]);
   return (
     <WithPresets>
-      <DateField {...props} required label={events.form.start} />
+      <DateField {...props} required label={props.label ?? events.form.start} />
       <Show when={!props.disabled}>
         <Presets
           plain

@@ -2,25 +2,22 @@
 import type { Permission } from "../../../core/guilds/permissions.ts";
 import { type Occurrence, type Planned, Where } from "../../../core/community/planned.ts";
 import type { Channel } from "../../../core/api/types.ts";
-import { formatter } from "../../../core/time/time.ts";
+import { dayAndTime } from "../../../core/time/time.ts";
 import { channels, may, mayIn } from "../../../store/guilds/channels.ts";
 import { myId } from "../../../store/users/session.ts";
 import { today } from "../../../store/time/clock.ts";
 import type { IconName } from "../../../ui/Icon.tsx";
 import { whyHeld } from "../../moderation/held.ts";
 
-const SHOWN = { weekday: "short", day: "numeric", month: "short", hour: "numeric", minute: "2-digit" } as const;
+/** Return the start and end in the reader's time zone. */
+export const whenOf = (date: Planned | Occurrence): string =>
+  dayAndTime(Date.parse(date.scheduled_start_time), today(), Date.parse(date.scheduled_end_time ?? ""));
 
-/** "Sat 2 Jan, 19:00–21:00" in the reader's time zone. Other years than this one are named. */
-export function whenOf(date: Planned | Occurrence): string {
-  const start = new Date(date.scheduled_start_time);
-  const format = formatter(start.getFullYear() === new Date(today()).getFullYear() ? SHOWN : { ...SHOWN, year: "numeric" });
-  return date.scheduled_end_time ? format.formatRange(start, new Date(date.scheduled_end_time)) : format.format(start);
-}
+export const placeOf = (event: Planned): string =>
+  event.entity_metadata?.location ?? channels[event.channel_id ?? ""]?.name ?? "";
 
-export const placeOf = (event: Planned): string => event.entity_metadata?.location ?? channels[event.channel_id ?? ""]?.name ?? "";
-
-export const iconOf = (event: Planned): IconName => (event.entity_type === Where.STAGE ? "stage" : event.entity_type === Where.VOICE ? "volume" : "place");
+export const iconOf = (event: Planned): IconName =>
+  event.entity_type === Where.STAGE ? "stage" : event.entity_type === Where.VOICE ? "volume" : "place";
 
 const ON_STAGE: Permission[] = ["MANAGE_CHANNELS", "MUTE_MEMBERS", "MOVE_MEMBERS"];
 
@@ -31,7 +28,8 @@ export function mayHost(guildId: string, where: number, channel: Channel | undef
   return there && (has("MANAGE_EVENTS") || (own && has("CREATE_EVENTS")));
 }
 
-export const mayChange = (event: Planned): boolean => mayHost(event.guild_id, event.entity_type, channels[event.channel_id ?? ""], event.creator_id === myId());
+export const mayChange = (event: Planned): boolean =>
+  mayHost(event.guild_id, event.entity_type, channels[event.channel_id ?? ""], event.creator_id === myId());
 
 /** Send the person's answer to an event. If they are held back, fail with that reason. */
 export async function answer(event: Planned, send: () => Promise<unknown>): Promise<void> {

@@ -3,16 +3,20 @@ import { createEffect, For, type JSX, Show } from "solid-js";
 import { createStore } from "solid-js/store";
 import { createPoll, type PollForm } from "../../../actions/messages/polls.ts";
 import type { Id } from "../../../core/api/types.ts";
+import { fieldTime } from "../../../core/time/fields.ts";
+import { nextDay } from "../../../core/time/presets.ts";
+import { serverNow } from "../../../core/time/serverClock.ts";
 import { polls } from "../../../i18n/polls.ts";
 import { channels } from "../../../store/guilds/channels.ts";
 import { keep, read } from "../../../store/shell/kept.ts";
 import { myId } from "../../../store/users/session.ts";
 import { Button, IconButton } from "../../../ui/Button.tsx";
 import { Dialog } from "../../../ui/Dialog.tsx";
-import { Switch, TextField } from "../../../ui/Field.tsx";
+import { Choice, Switch, TextField } from "../../../ui/Field.tsx";
 import { sending } from "../../../ui/sending.ts";
 import { span } from "../../shell/durations.ts";
 import { EmojiButton } from "./EmojiButton.tsx";
+import { TimeAnswers } from "./TimeAnswers.tsx";
 import styles from "./polls.module.css";
 import { watchNotice } from "../../../store/community/notice.ts";
 import { Presets } from "../../../ui/fields/Presets.tsx";
@@ -27,9 +31,11 @@ export function NewPoll(props: { channelId: Id; onClose: () => void }): JSX.Elem
   // The form is stored while it's open, so that it comes back after a reload.
   const storageKey = `poll.${myId()}.${props.channelId}`;
   const stored = read<{ form: PollForm; consent: boolean } | null>(storageKey, null);
-  const [form, setForm] = createStore<PollForm>(stored?.form ?? { question: "", answers: [blank(), blank()], hours: 24, multiple: false });
+  const [form, setForm] = createStore<PollForm>(
+    stored?.form ?? { question: "", answers: [blank(), blank()], hours: 24, multiple: false },
+  );
   const given = () => form.answers.filter((one) => one.text.trim() || one.emoji);
-  const ready = () => form.question.trim() !== "" && given().length > 0;
+  const ready = () => form.question.trim() !== "" && (form.times ?? given()).length > 0;
   const sawNotice = watchNotice(props.channelId);
   const consent = () => sawNotice() && (stored?.consent ?? true);
   createEffect(() => keep(storageKey, form.question.trim() || given().length ? { form, consent: consent() } : null));
@@ -39,6 +45,13 @@ export function NewPoll(props: { channelId: Id; onClose: () => void }): JSX.Elem
     onClose();
   };
   const post = sending(() => createPoll(props.channelId, { ...form, answers: given() }, consent()).then(close));
+  // People are usually free on several dates.
+  const chooseKind = (kind: "text" | "times") =>
+    setForm(
+      kind === "times"
+        ? { times: [nextDay(fieldTime(new Date(serverNow()).setHours(19, 0)))], multiple: true }
+        : { times: undefined, multiple: false },
+    );
   let list!: HTMLDivElement;
   const focus = (index: number) => [...list.querySelectorAll<HTMLElement>("input[maxlength]")].at(index)?.focus();
   const add = () => {
@@ -53,6 +66,7 @@ export function NewPoll(props: { channelId: Id; onClose: () => void }): JSX.Elem
   const next = (event: KeyboardEvent, index: number) => {
     if (event.key !== "Enter" || event.ctrlKey || event.metaKey) return;
     event.preventDefault();
+    if (form.times) return;
     if (index + 1 < form.answers.length) focus(index + 1);
     else if (form.answers[index]?.text && form.answers.length < MOST_ANSWERS) add();
   };
@@ -70,8 +84,28 @@ export function NewPoll(props: { channelId: Id; onClose: () => void }): JSX.Elem
         </Button>
       }
     >
-      <TextField label={text.question} maxlength="300" dir="auto" autocomplete="off" value={form.question} onInput={(event) => setForm("question", event.currentTarget.value)} onKeyDown={(event) => next(event, -1)} />
-      <div ref={list} class={styles.answers} data-restored={stored ? "" : undefined}>
+      <TextField
+        label={text.question}
+        maxlength="300"
+        dir="auto"
+        autocomplete="off"
+        value={form.question}
+        onInput={(event) => setForm("question", event.currentTarget.value)}
+        onKeyDown={(event) => next(event, -1)}
+      />
+      <Choice
+        label={text.kind}
+        value={form.times ? "times" : "text"}
+        options={[
+          ["text", text.kinds.text],
+          ["times", text.kinds.times],
+        ]}
+        onChange={chooseKind}
+      />
+      <Show when={form.times}>
+        {(times) => <TimeAnswers times={times()} limit={MOST_ANSWERS} onChange={(next) => setForm({ times: next })} />}
+      </Show>
+      <div ref={list} class={styles.answers} hidden={!!form.times} data-restored={stored ? "" : undefined}>
         <For each={form.answers}>
           {(answer, index) => (
             <div class={styles.line}>
@@ -84,7 +118,12 @@ export function NewPoll(props: { channelId: Id; onClose: () => void }): JSX.Elem
                 onInput={(event) => setForm("answers", index(), "text", event.currentTarget.value)}
                 onKeyDown={(event) => next(event, index())}
               />
-              <EmojiButton name={text.answer({ number: index() + 1 })} guildId={channels[props.channelId]?.guild_id} emoji={answer.emoji} onChange={(emoji) => setForm("answers", index(), { emoji })} />
+              <EmojiButton
+                name={text.answer({ number: index() + 1 })}
+                guildId={channels[props.channelId]?.guild_id}
+                emoji={answer.emoji}
+                onChange={(emoji) => setForm("answers", index(), { emoji })}
+              />
               <Show when={form.answers.length > 2}>
                 <IconButton icon="close" label={text.remove({ number: index() + 1 })} onClick={() => remove(index())} />
               </Show>
@@ -99,7 +138,12 @@ export function NewPoll(props: { channelId: Id; onClose: () => void }): JSX.Elem
           </div>
         </Show>
       </div>
-      <Presets label={text.duration} options={HOURS.map((one) => [String(one), span(one * 3600)])} value={String(form.hours)} onChange={(value) => setForm("hours", Number(value))} />
+      <Presets
+        label={text.duration}
+        options={HOURS.map((one) => [String(one), span(one * 3600)])}
+        value={String(form.hours)}
+        onChange={(value) => setForm("hours", Number(value))}
+      />
       <Switch label={text.multiple} checked={form.multiple} onChange={(on) => setForm("multiple", on)} />
       <Show when={post.error()}>
         <p class="bad" role="alert">

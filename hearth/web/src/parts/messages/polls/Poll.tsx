@@ -1,8 +1,9 @@
 // A poll in its message: the answers to vote for, their counts, and the time of its end.
-import { createSignal, createUniqueId, Index, type JSX, Show } from "solid-js";
+import { createMemo, createSignal, createUniqueId, Index, type JSX, Show } from "solid-js";
 import { vote } from "../../../actions/messages/polls.ts";
 import { myAnswers, type Poll as PollObject } from "../../../core/messages/polls.ts";
-import { full, stampWithin } from "../../../core/time/time.ts";
+import { answerMs } from "../../../core/messages/pollTimes.ts";
+import { full, stampWithin, timeZone } from "../../../core/time/time.ts";
 import type { Message } from "../../../core/api/types.ts";
 import { polls as text } from "../../../i18n/polls.ts";
 import { isFuture, today } from "../../../store/time/clock.ts";
@@ -11,6 +12,8 @@ import { attempt } from "../../../ui/toast.tsx";
 import { openDialog } from "../../shell/dialogs.ts";
 import { EmojiText } from "../markup/Markdown.tsx";
 import { EmojiImage } from "../reactions/Reactions.tsx";
+import { answerText } from "./answerText.ts";
+import { CreateEvent } from "./CreateEvent.tsx";
 import styles from "./polls.module.css";
 
 export default function Poll(props: { message: Message }): JSX.Element {
@@ -21,6 +24,8 @@ export default function Poll(props: { message: Message }): JSX.Element {
   const ended = () => Boolean(poll().results?.is_finalized) || !isFuture(endsMs());
   const counts = () => poll().results?.answer_counts ?? [];
   const total = () => counts().reduce((sum, one) => sum + one.count, 0);
+  const voters = () => poll().results?.voter_count;
+  const hasTimes = createMemo(() => poll().answers.some((one) => answerMs(one.poll_media.text)));
   const mine = () => myAnswers(poll());
   const decided = () => ended() || mine().length > 0;
   const choose = (answer: number) => {
@@ -39,7 +44,7 @@ export default function Poll(props: { message: Message }): JSX.Element {
       <Index each={poll().answers}>
         {(answer) => {
           const count = () => counts().find((one) => one.id === answer().answer_id)?.count ?? 0;
-          const percent = () => (total() ? Math.round((100 * count()) / total()) : 0);
+          const percent = () => Math.round((100 * count()) / (voters() || total() || 1));
           const chosen = () => mine().includes(answer().answer_id);
           const leads = () => ended() && count() > 0 && counts().every((one) => one.count <= count());
           return (
@@ -59,23 +64,35 @@ export default function Poll(props: { message: Message }): JSX.Element {
               </span>
               <Show when={answer().poll_media.emoji}>{(emoji) => <EmojiImage emoji={emoji()} />}</Show>
               <span class={styles.text}>
-                <EmojiText text={answer().poll_media.text || (answer().poll_media.emoji?.id && answer().poll_media.emoji?.name)} />
+                <EmojiText
+                  text={
+                    answerText(answer().poll_media.text) || (answer().poll_media.emoji?.id && answer().poll_media.emoji?.name)
+                  }
+                />
               </span>
               <Show when={leads()}>
                 <Icon name="crown" size={16} />
                 <span class="unseen">{text.winner}</span>
               </Show>
               <Show when={decided() || peeking()}>
-                <span class={styles.count}>{text.votes({ count: count() })}</span>
-                <b class={styles.share}>{text.share({ percent: percent() })}</b>
+                <Show
+                  when={voters() === undefined}
+                  fallback={<span class={styles.count}>{text.ofPeople({ votes: count(), count: voters() ?? 0 })}</span>}
+                >
+                  <span class={styles.count}>{text.votes({ count: count() })}</span>
+                  <b class={styles.share}>{text.share({ percent: percent() })}</b>
+                </Show>
               </Show>
             </button>
           );
         }}
       </Index>
+      <Show when={hasTimes()}>
+        <p class="soft small">{text.zone({ zone: timeZone().replaceAll("_", " ") })}</p>
+      </Show>
       <p class={styles.foot}>
         <button type="button" aria-haspopup="dialog" onClick={() => openDialog({ kind: "voters", message: props.message })}>
-          {text.votes({ count: total() })}
+          {voters() === undefined ? text.votes({ count: total() }) : text.people({ count: voters() ?? 0 })}
         </button>
         <span class="grow" title={full(endsMs())}>
           {ended() ? text.ended : text.ends({ time: stampWithin(endsMs(), today()) })}
@@ -86,6 +103,9 @@ export default function Poll(props: { message: Message }): JSX.Element {
           </button>
         </Show>
       </p>
+      <Show when={hasTimes() && (decided() || peeking())}>
+        <CreateEvent message={props.message} poll={poll()} />
+      </Show>
     </div>
   );
 }

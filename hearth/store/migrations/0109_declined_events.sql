@@ -1,0 +1,1 @@
+-- Members can decline a whole event. Earlier versions would take such a row for an attendee.
