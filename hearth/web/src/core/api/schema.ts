@@ -714,6 +714,8 @@ export type MyUserPatch = { username?: string; global_name?: string | null; bio?
 
 export type NewAccountObject = { token: string; show_verification_form: boolean };
 
+export type NonVotersObject = { users: Array<UserObject> | null };
+
 export type NotReady = { message: string; code: 0 | 10002 | 10003 | 10004 | 10005 | 10006 | 10007 | 10008 | 10009 | 10011 | 10013 | 10014 | 10015 | 10026 | 10029 | 10031 | 10057 | 10060 | 10061 | 10062 | 10063 | 10065 | 10066 | 10067 | 10070 | 10097 | 10129 | 20001 | 20002 | 20013 | 20016 | 20024 | 30001 | 30002 | 30003 | 30004 | 30005 | 30007 | 30008 | 30010 | 30013 | 30016 | 30018 | 30019 | 30031 | 30032 | 30033 | 30034 | 30038 | 30039 | 30045 | 30047 | 30058 | 30060 | 40005 | 40006 | 40007 | 40011 | 40032 | 40033 | 40060 | 40061 | 40067 | 40069 | 50001 | 50002 | 50003 | 50004 | 50005 | 50006 | 50007 | 50008 | 50009 | 50013 | 50014 | 50020 | 50021 | 50024 | 50025 | 50026 | 50027 | 50028 | 50033 | 50034 | 50035 | 50041 | 50045 | 50055 | 50068 | 50074 | 50081 | 50083 | 50109 | 50142 | 50159 | 50160 | 50161 | 50162 | 50167 | 50168 | 50173 | 60001 | 60002 | 60003 | 60008 | 60011 | 80000 | 80002 | 80003 | 80004 | 80006 | 80007 | 90001 | 110000 | 130000 | 150006 | 160002 | 160004 | 160005 | 160006 | 160011 | 160014 | 180000 | 200000 | 200001 | 220001 | 220002 | 220003 | 350000 | 500000 | 520001 | 520003 | 520006 | 990001 | 990002 | 990003 | 990004 | 990005 | 990020 | 990021 | 990022 | 990050 | 990051 | 990052 | 990053 | 990101 | 990102 | 990201 | 990202 | 990203 | 990204 | 990205 | 990206 | 990207 | 990208 | 990401 | 990402 | 990403 | 990404 | 990601 | 990651 | 990652 | 990731 | 990732 | 990751 | 990752 | 990753 | 990760 | 990801 | 990802 | 990803 | 990804 | 990805 | 990901; documents_indexed: number; retry_after: number };
 
 export type NoteCreate = { content: string };
@@ -740,7 +742,9 @@ export type OAuthRedirectObject = { location: string };
 
 export type OAuthTokenObject = { access_token: string; expires_in: number; scope: string; token_type: string; refresh_token?: string; id_token?: string; guild?: GuildObject; webhook?: { [key: string]: unknown } };
 
-export type OccurrenceObject = { event_exception_id: string; original_scheduled_start_time: string; scheduled_start_time: string; scheduled_end_time: string | null; is_canceled: boolean; has_exception: boolean; attends: boolean };
+export type OccurrenceAttendancePut = { response?: 0 | 1 | null };
+
+export type OccurrenceObject = { event_exception_id: string; original_scheduled_start_time: string; scheduled_start_time: string; scheduled_end_time: string | null; is_canceled: boolean; has_exception: boolean; attends: boolean; declines: boolean };
 
 export type OnboardingObject = { guild_id: string; prompts: Array<PromptObject>; default_channel_ids: Array<string>; enabled: boolean; mode: number };
 
@@ -836,7 +840,7 @@ export type PollObject = { question: PollMediaObject; answers: Array<PollAnswerO
 
 export type PollQuestion = { text: string };
 
-export type PollResultsObject = { answer_counts: Array<AnswerCountObject>; is_finalized: boolean };
+export type PollResultsObject = { answer_counts: Array<AnswerCountObject>; is_finalized: boolean; voter_count?: number };
 
 export type PollVoteForm = { answer_ids: Array<number> };
 
@@ -1034,7 +1038,7 @@ export type ScheduleCreate = { channel_id: string | number; scheduled_at: string
 
 export type ScheduleEdit = { scheduled_at?: string; content?: string; archive_consent?: boolean };
 
-export type ScheduledEventObject = { id: string; guild_id: string; name: string; description: string | null; channel_id: string | null; creator_id: string | null; image: string | null; scheduled_start_time: string; scheduled_end_time: string | null; status: number; entity_type: number; entity_id: string | null; entity_metadata: LocationObject | null; recurrence_rule: RecurrenceObject | null; guild_scheduled_event_exceptions: Array<ExceptionObject>; privacy_level: number; creator?: UserObject; user_count?: number; user_rsvp?: AttendanceObject | null };
+export type ScheduledEventObject = { id: string; guild_id: string; name: string; description: string | null; channel_id: string | null; creator_id: string | null; image: string | null; scheduled_start_time: string; scheduled_end_time: string | null; status: number; entity_type: number; entity_id: string | null; entity_metadata: LocationObject | null; recurrence_rule: RecurrenceObject | null; guild_scheduled_event_exceptions: Array<ExceptionObject>; privacy_level: number; creator?: UserObject; user_count?: number; user_rsvp?: AttendanceObject | null; declined_count?: number; occurrence_rsvp?: AttendanceObject };
 
 export type ScheduledMessageObject = { id: string; channel_id: string; scheduled_at: string; content: string; reply_to: string | null; ping: boolean; error: SendError | null; attachments: Array<AttachmentObject>; sticker_items: Array<StickerItemObject>; character?: PostedCharacterObject };
 
@@ -1372,6 +1376,7 @@ export type EventName =
   | "GUILD_SCHEDULED_EVENT_REMINDER"
   | "GUILD_SCHEDULED_EVENT_UPDATE"
   | "GUILD_SCHEDULED_EVENT_USER_ADD"
+  | "GUILD_SCHEDULED_EVENT_USER_DECLINE"
   | "GUILD_SCHEDULED_EVENT_USER_REMOVE"
   | "GUILD_SOUNDBOARD_SOUND_CREATE"
   | "GUILD_SOUNDBOARD_SOUND_DELETE"
