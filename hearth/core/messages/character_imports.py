@@ -4,15 +4,18 @@ Only what these bots show on a message is read. Descriptions, pronouns, birthday
 switches are not, so they cannot become public.
 """
 
+import json
 import re
 from collections.abc import Callable, Sequence
-from typing import Annotated, Literal
+from itertools import zip_longest
+from typing import Annotated, Any, Literal
 
 import msgspec
-from msgspec import Meta, Raw, Struct
+from msgspec import Meta, Struct
 
 from hearth.core.errors import invalid_form
 from hearth.core.guilds.display_names import CONTROL_CHARACTERS, clean_name, name_problem
+from hearth.core.imports.sanitize import sanitize_text
 from hearth.core.messages.characters import (
     MAX_CHARACTER_NAME_LENGTH,
     MAX_CHARACTER_TAGS,
@@ -83,44 +86,45 @@ class _Entry(Struct, kw_only=True):
     uuid: str | None = None
     display_name: str | None = None
     webhook_avatar_url: str | None = None
-    proxy_tags: list[dict[str, str | None]] | None = None
+    proxy_tags: Annotated[list[dict[str, str | None]], Meta(max_length=500)] | None = None
     keep_proxy: bool | None = None
     privacy: dict[str, str | None] | None = None
     avatar_privacy: str | None = None
     """Version 1 of the format has no `privacy` object."""
     # Tupperbox
     nick: str | None = None
-    brackets: list[str | None] | None = None
+    brackets: Annotated[list[str | None], Meta(max_length=1000)] | None = None
     show_brackets: bool | None = None
 
     @property
     def shown_name(self) -> str:
         """The name on its messages. `name` may be private, so it never replaces another one."""
         name = CONTROL_CHARACTERS.sub(" ", self.display_name or self.nick or self.name)
-        return clean_name(name)[:MAX_CHARACTER_NAME_LENGTH].rstrip()
+        return sanitize_text(clean_name(name))[:MAX_CHARACTER_NAME_LENGTH].rstrip()
 
     @property
     def tags(self) -> list[CharacterTag]:
         """The tags in order. Tupperbox lists prefixes and suffixes alternately."""
         brackets = self.brackets or []
         pairs = [(tag.get("prefix"), tag.get("suffix")) for tag in self.proxy_tags or ()]
-        pairs += zip(brackets[::2], [*brackets[1::2], None], strict=False)
+        pairs += zip_longest(brackets[::2], brackets[1::2])
         return [*dict.fromkeys(CharacterTag(start or "", end or "") for start, end in pairs)]
 
 
 class _Export(Struct):
-    members: Annotated[list[Raw], Meta(max_length=MAX_FILE_ENTRIES)] | None = None
-    tuppers: Annotated[list[Raw], Meta(max_length=MAX_FILE_ENTRIES)] | None = None
+    members: Annotated[list[Any], Meta(max_length=MAX_FILE_ENTRIES)] | None = None
+    tuppers: Annotated[list[Any], Meta(max_length=MAX_FILE_ENTRIES)] | None = None
 
 
-def read_entries(text: str) -> list[Raw]:
-    """Return the undecoded characters of an export, or reject the file."""
+def read_entries(text: str) -> list[Any]:
+    """Return the unchecked characters of an export, or reject the file."""
     problem = "It lists no characters"
     try:
-        export = msgspec.json.decode(text.removeprefix("\ufeff"), type=_Export)
+        # Unlike msgspec, `json` accepts the half of an emoji that is left of a cut text.
+        export = msgspec.convert(json.loads(text.removeprefix("\ufeff")), _Export)
         if entries := export.members or export.tuppers:
             return entries
-    except (msgspec.DecodeError, RecursionError) as error:
+    except (ValueError, RecursionError) as error:
         problem = str(error)
     message = f"Choose the JSON file from pk;export or tul!export. {problem}."
     raise invalid_form((("file",), "CHARACTER_FILE_INVALID", message))
@@ -141,15 +145,15 @@ class CharacterImport:
         self.new: list[Character] = []
         self.report = CharacterImportObject(created=0, existing=0, skipped=[], avatars=[])
 
-    def add(self, raw: Raw, position: int) -> None:
+    def add(self, raw: object, position: int) -> None:
         """Import one entry. A bad one is skipped, and named by its `position` if necessary."""
         try:
-            entry = msgspec.json.decode(raw, type=_Entry)
-        except msgspec.DecodeError:
+            entry = msgspec.convert(raw, _Entry)
+        except ValueError:
             self._skip(f"#{position}", "entry_invalid")
             return
         name = entry.shown_name
-        source = str(entry.uuid or entry.id or name)[:MAX_CHARACTER_NAME_LENGTH]
+        source = sanitize_text(str(entry.uuid or entry.id or name))[:MAX_CHARACTER_NAME_LENGTH]
         character = self._by_source.get(source) or self._by_look.get((name, (*entry.tags[:1],)))
         if character is not None:
             self.report.existing += 1
@@ -182,7 +186,7 @@ class CharacterImport:
         return free
 
     def _offer_avatar(self, entry: _Entry, character: Character) -> None:
-        url = entry.webhook_avatar_url or entry.avatar_url
+        url = sanitize_text(entry.webhook_avatar_url or entry.avatar_url or "")
         if not url:
             return
         if "private" in (entry.avatar_privacy, (entry.privacy or {}).get("avatar_privacy")):
@@ -198,7 +202,10 @@ class CharacterImport:
 
 
 def _is_valid_tag(tag: CharacterTag) -> bool:
-    return not tag.is_blank and max(len(tag.prefix), len(tag.suffix)) <= MAX_TAG_PART_LENGTH
+    parts = tag.prefix, tag.suffix
+    return not tag.is_blank and all(
+        len(part) <= MAX_TAG_PART_LENGTH and sanitize_text(part) == part for part in parts
+    )
 
 
 def _has_expired(url: str, wall: float) -> bool:

@@ -351,8 +351,9 @@ def test_a_rollback_keeps_or_names_every_choice(
     lost = "".join(re.findall(r"could not be carried over: (.*?)\.", report))
     assert lost == ", ".join(find_unsupported(readonly_uri(tmp_path / "older")))
     unnamed = [label for label in KEPT if (label in kept) == (label in lost)]
-    # Old versions have no use for the first two. The rows of the others are revoked here.
+    # Old versions have no use for the first three. The rows of the others are revoked here.
     assert {*unnamed} <= {
+        "deletions of characters",
         "security history",
         "settled transfers",
         "invite limits",

@@ -23,4 +23,4 @@ class CharacterQueries(BaseQueries):
     async def character_avatars(self, user_id: int) -> list[Asset]:
         """Return the current and the posted avatars of a user's characters."""
         clause = "WHERE user_id = ? AND substr(path, 1, 8) = 'avatars/' AND path != ? ORDER BY path"
-        return await self._many(ASSETS, clause, user_id, f"avatars/{user_id}")
+        return await self._few(ASSETS, clause, user_id, f"avatars/{user_id}")

@@ -9,6 +9,7 @@ from hearth.actions.messages.bridge import has_consent
 from hearth.actions.messages.scheduled import send_due_messages
 from hearth.core.ids import MAX_ID
 from hearth.core.imports.bridge.models import ANNOUNCEMENT_ID
+from hearth.core.permissions import P
 from hearth.core.users.models import User
 from tests.support.actions.app import BOB
 from tests.support.actions.fake_source import NEWS, OLD, TALK
@@ -176,3 +177,12 @@ async def test_a_page_crosses_only_if_its_editors_may(it, objection):
         await it.call("ban_user_from_guild", {}, user_id=BOB)
     await it.settle()
     assert ("bbb" in str(it.discord.texts())) == (objection == "none")
+
+
+async def test_a_character_crosses_with_its_author_s_username(it):
+    mira = await it.app.call("create_character", BOB, {"name": "Mira (ann)"})
+    await it.call("update_guild_role", {"permissions": P.ADMINISTRATOR}, role_id=OLD)
+    body = {"content": "Well met", "character_id": mira["id"]}
+    await it.call("create_message", body, BOB, channel_id=TALK)
+    await it.settle()
+    assert it.discord.bodies[-1]["username"].startswith("Mira ann (bob)")
