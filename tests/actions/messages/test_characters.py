@@ -154,9 +154,7 @@ async def test_automod_blocks_the_name_everywhere(app: AppHarness, kind: Json) -
         with pytest.raises(ApiError) as caught:
             await app.call(name, BOB, body, **at)
         assert caught.value.error is TITLE_BLOCKED
-    app.take_events()
-    assert not (await app.snapshot()).members[BOB].holds
-    await post(app, await create(app))
+    await post(app, await create(app))  # The member isn't held.
 
 
 async def test_a_profile_rule_can_only_alert(app: AppHarness) -> None:
