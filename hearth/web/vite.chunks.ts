@@ -25,6 +25,7 @@ const STAGES: Record<string, Record<string, RegExp[]>> = {
     math: [/\/markup\/typeset\./],
     bots: [/^parts\/bots\/(answers|components|commands\/Commands)/, /\/automod\/Alert/],
     calls: [/^(actions\/|parts\/)?voice\/(?!recorder)/],
+    guest: [/^views\/voice\/guests\//],
     viewer: [/\/Viewer\./],
     panels: [/\/(Search|Inbox|CatchUp|Pins|Gallery|ThreadList|Forum)\./],
     // Menus, pickers, profiles, banners and notifications.
@@ -37,7 +38,7 @@ const STAGES: Record<string, Record<string, RegExp[]>> = {
   occasional: {
     dialogs: [/^parts\//],
     onboarding: [/^views\/console\/setup\//, /\/(Welcome|UseTemplate|Discover|Move|Authorize|VoiceCheck|TalkButton)\./],
-    settings: [/^views\/settings\/Settings/],
+    settings: [/^views\/settings\/Settings/, /\/VoiceSettings\./],
   },
   admin: {
     console: [/^views\/console\//],

@@ -25,7 +25,7 @@ DIST = Path(__file__).resolve().parent.parent.parent / "web" / "dist"
 """The client's build output directory."""
 
 CLIENT_ROUTES = re.compile(
-    r"^/(?:$|(?:channels|claim|console|invite|move|reset|settings|friends|events|template|login/sso)(?:/|$)|(?:login(?:/code|/recover)?|register|forgot|voice-check)$"
+    r"^/(?:$|(?:channels|claim|console|guest|invite|move|reset|settings|friends|events|template|login/sso)(?:/|$)|(?:login(?:/code|/recover)?|register|forgot|voice-check)$"
     r"|oauth2/authorize/?$"
     r"|(?:setup|trust|welcome|discover|remote)$)"
 )

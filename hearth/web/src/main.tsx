@@ -16,7 +16,7 @@ import { LoadStatus, Placeholder } from "./parts/shell/LoadStatus.tsx";
 import { land, landingPath } from "./parts/shell/landing.ts";
 import { leaveForPublicPage } from "./parts/shell/publicPage.ts";
 import { watchUpdates } from "./parts/shell/update.ts";
-import { Authorize, CodeLogin, Console, Entry, entryOf, Invite, isOpen, MailPage, Move, Recover, Settings, Setup, Sso, TalkButton, Trust, UseTemplate, VoiceCheck, Welcome } from "./routes.ts";
+import { Authorize, CodeLogin, Console, Entry, entryOf, Guest, Invite, isOpen, MailPage, Move, Recover, Settings, Setup, Sso, TalkButton, Trust, UseTemplate, VoiceCheck, Welcome } from "./routes.ts";
 import { awaited, setAwaited, wanted } from "./store/oauth/awaited.ts";
 import { applyPrefs } from "./store/shell/prefs.ts";
 import { session } from "./store/users/session.ts";
@@ -43,6 +43,7 @@ import "./main.css";
 import Shell from "./views/shell/Shell.tsx";
 import { GlobalLayer } from "./views/shell/GlobalLayer.tsx";
 import { keepLayoutInHistory } from "./views/shell/layoutHistory.ts";
+import { isGuestPage } from "./core/shell/storage.ts";
 
 declare global {
   interface Window {
@@ -68,7 +69,7 @@ function App(): JSX.Element {
   const entry = () => entryOf(path(), hash());
   createEffect(() => {
     const now = entry();
-    if (isOpen(path())) return;
+    if (isGuestPage || isOpen(path())) return;
     if (session.phase === "out") {
       setArriving(true);
       if (isRequest()) setAwaited((wanted.path = path() + location.search));
@@ -95,6 +96,9 @@ function App(): JSX.Element {
       {/* Once the app is running, the splash screen would look like a restart. */}
       <Suspense fallback={painted() ? <main class="splash"><Placeholder /></main> : <Splash />}>
         <Switch fallback={<Splash />}>
+          <Match when={isGuestPage}>
+            <Guest />
+          </Match>
           <Match when={path() === "/setup"}>
             <Setup />
           </Match>
@@ -139,7 +143,7 @@ function App(): JSX.Element {
           </Match>
         </Switch>
       </Suspense>
-      <Show when={session.phase === "in" && !forms()}>
+      <Show when={session.phase === "in" && !forms() && !isGuestPage}>
         <Suspense>
           <GlobalLayer />
         </Suspense>
@@ -169,6 +173,16 @@ function Splash(): JSX.Element {
   );
 }
 
+/** Start the background work that a guest has no use for. */
+function startAccountTasks(): void {
+  whenSettled(() => import("./parts/notifications/alerts.ts").then((alerts) => alerts.startAlerts()));
+  if (language !== "en") whenSettled(() => import("./actions/users/locale.ts").then((locale) => locale.adoptLanguage()));
+  // Without a service worker, no page opens while the server is away.
+  if (navigator.serviceWorker) whenSettled(() => import("./actions/shell/offline.ts").then((offline) => offline.prepare(isApp())));
+  keepStatus();
+  watchAccount();
+}
+
 function start(): void {
   createRoot(keepLayoutInHistory);
   keepScrollPositions();
@@ -185,18 +199,13 @@ function start(): void {
   );
   // Chromium can keep the boxes that it drew before the emoji font arrived, until a font property changes.
   document.fonts.addEventListener("loadingdone", () => (document.body.style.textRendering = "optimizeLegibility"));
-  createRoot(() => whenSettled(() => import("./parts/notifications/alerts.ts").then((alerts) => alerts.startAlerts())));
-  if (language !== "en") createRoot(() => whenSettled(() => import("./actions/users/locale.ts").then((locale) => locale.adoptLanguage())));
-  // Without a service worker, no page opens while the server is away.
-  if (navigator.serviceWorker) createRoot(() => whenSettled(() => import("./actions/shell/offline.ts").then((offline) => offline.prepare(isApp()))));
   guardImeKeys();
   guardRepeats();
   guardShifts();
   unlockEffectsOnGesture();
   resume();
   if (leaveForPublicPage()) return;
-  keepStatus();
-  createRoot(watchAccount);
+  if (!isGuestPage) createRoot(startAccountTasks);
   createRoot(() => rejoinAfterReload({ isApp: isApp() }));
   watchUpdates();
   tellOfLimits((seconds) => say(refusals.slowed({ time: duration(seconds) })));

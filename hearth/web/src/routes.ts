@@ -11,6 +11,7 @@ export const Sso = lazy(() => import("./views/users/auth/Sso.tsx"));
 export const CodeLogin = lazy(() => import("./views/users/auth/CodeLogin.tsx"));
 export const Recover = lazy(() => import("./views/users/auth/Recover.tsx"));
 export const Invite = lazy(() => import("./views/guilds/Invite.tsx"));
+export const Guest = lazy(() => import("./views/voice/guests/Guest.tsx"));
 export const Move = lazy(() => import("./views/imports/Move.tsx"));
 export const Authorize = lazy(() => import("./views/oauth/Authorize.tsx"));
 export const VoiceCheck = lazy(() => import("./views/voice/VoiceCheck.tsx"));

@@ -13,6 +13,7 @@ import { newKey, takesKey, withKey } from "./idempotency.ts";
 import { sendChange, sendRepeatable } from "./interruption.ts";
 import { ProxyRefusal } from "./proxy.ts";
 import { type Watch, watchedFetch } from "./watchedFetch.ts";
+import { isGuestPage } from "../core/shell/storage.ts";
 
 const BASE = "/api/v10";
 const MOST_WAITS = 5;
@@ -25,6 +26,8 @@ const LARGE_TIMEOUT_MS = 120_000;
 const NOTICED_S = 1.5;
 /** Requests that the client sends by itself. */
 const QUIET = /\/(ack|typing|unread-states?)\b/;
+/** All that a guest can read. Messages can refer to much more, which the client would look up in vain. */
+const GUEST_READS = /^\/channels\/\d+\/messages(\/\d+(\/reactions\/.+)?)?$|\/server-config$/;
 
 let token: string | null = null;
 let voided: () => Promise<void> | void = () => {};
@@ -106,6 +109,7 @@ export interface Options {
 
 /** Send a request and return its reply, or null for a reply without a body. Waits after a 429; throws `Refusal`. */
 export async function request<T = unknown>(method: string, path: string, options: Options = {}): Promise<T> {
+  if (isGuestPage && token && method === "GET" && !GUEST_READS.test(path)) throw refusalOf(403, { code: 50001 });
   if (!options.key && !options.isRepeatable && !options.keepalive && takesKey(method, path)) {
     return withKey([path, options.query, options.body, options.reason], (key, isResubmitted) => request<T>(method, path, { ...options, key, isResubmitted }));
   }
@@ -122,7 +126,7 @@ export async function request<T = unknown>(method: string, path: string, options
   // Without a choice, the browser names its own languages.
   const language = chosenLanguage();
   if (language) headers["Accept-Language"] = language;
-  if (path.startsWith("/auth/")) headers["X-Fingerprint"] = deviceId();
+  if (path.startsWith("/auth/") && path !== "/auth/registration") headers["X-Fingerprint"] = deviceId();
   if (options.key) headers["Idempotency-Key"] = options.key;
   if (options.isResubmitted) headers["X-Hearth-No-Replay"] = "1";
   if (options.reason) headers["X-Audit-Log-Reason"] = encodeURIComponent(options.reason);

@@ -2,6 +2,7 @@
 import { Refusal } from "../core/api/refusal.ts";
 import { makeNonce } from "../core/api/snowflake.ts";
 import { serverNow } from "../core/time/serverClock.ts";
+import { storage } from "../core/shell/storage.ts";
 
 /** A logout clears everything with the prefix "hearth.". */
 const STORAGE_KEY = "hearth.requestKeys";
@@ -23,7 +24,7 @@ let fallback: Entry[] | undefined;
 
 function load(): Entry[] {
   try {
-    return fallback ?? (JSON.parse(localStorage.getItem(STORAGE_KEY) ?? "[]") as Entry[]);
+    return fallback ?? (JSON.parse(storage().getItem(STORAGE_KEY) ?? "[]") as Entry[]);
   } catch {
     return [];
   }
@@ -31,8 +32,8 @@ function load(): Entry[] {
 
 function save(entries: Entry[]): void {
   try {
-    if (entries.length) localStorage.setItem(STORAGE_KEY, JSON.stringify(entries));
-    else localStorage.removeItem(STORAGE_KEY);
+    if (entries.length) storage().setItem(STORAGE_KEY, JSON.stringify(entries));
+    else storage().removeItem(STORAGE_KEY);
     fallback = undefined;
   } catch {
     fallback = entries;

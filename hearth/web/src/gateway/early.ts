@@ -4,6 +4,7 @@
 // same time. The client works without this script, so a failure here needs no report.
 import { type Early, GATEWAY_FORM, gatewayUrl, introduction, PAGE, storedParts } from "../core/api/early.ts";
 import { isMultiplexed } from "../core/api/pools.ts";
+import { isGuestPage } from "../core/shell/storage.ts";
 
 /** After this time, the client asks again itself. */
 const TIMEOUT_MS = 10_000;
@@ -33,7 +34,7 @@ function start(token: string): Early {
 try {
   const token = kept("token") as string | null;
   // A page in the background connects when somebody looks at it.
-  if (token && document.visibilityState === "visible") window.early = start(token);
+  if (token && !isGuestPage && document.visibilityState === "visible") window.early = start(token);
 } catch {
   // A blocked storage has no token.
 }

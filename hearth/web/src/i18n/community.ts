@@ -99,6 +99,7 @@ export const community = texts("community", {
   },
   invites: {
     gives: "grants @{name}",
+    forGuests: "guest link",
     targeted: "for specific users",
     title: "Invites",
     find: "Search by code, channel or creator",

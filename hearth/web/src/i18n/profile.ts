@@ -18,5 +18,6 @@ export const profile = texts("profile", {
   giveRoles: "Add or remove roles",
   message: "Message",
   edit: "Edit profile",
+  guest: "Guest",
   bot: "Bot",
 });

@@ -13,10 +13,11 @@ const NOTES: Record<Sound, Note[]> = {
   unencrypted: [[622, 0.4, 0.16], [440, 0.58, 0.16], [311, 0.76, 0.4]],
   message: [[740, 0, 0.09], [988, 0.07, 0.16]],
   mention: [[659, 0, 0.1], [880, 0.08, 0.1], [1175, 0.16, 0.26]],
+  knock: [[392, 0, 0.09], [392, 0.16, 0.09], [523, 0.32, 0.2]],
   ring: [[523, 0, 0.25], [659, 0.2, 0.25], [784, 0.4, 0.45]],
 };
 
-export type Sound = "join" | "leave" | "mute" | "unmute" | "encrypted" | "unencrypted" | "message" | "mention" | "ring";
+export type Sound = "join" | "leave" | "mute" | "unmute" | "encrypted" | "unencrypted" | "message" | "mention" | "knock" | "ring";
 
 /** Loudness of a note at full volume. */
 const PEAK = 0.09;

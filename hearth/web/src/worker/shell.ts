@@ -18,7 +18,7 @@ const KEPT_VERSIONS = 2;
 const MOST_WAIT_MS = 5000;
 
 /** The paths that show the client, as in `CLIENT_ROUTES` of hearth/net/rest/static.py. Everything else is the server's. */
-const VIEWS = /^\/(?:$|(?:channels|claim|console|invite|move|reset|settings|friends|events|template|login\/sso)(?:\/|$)|(?:login(?:\/code|\/recover)?|register|forgot|voice-check)$|oauth2\/authorize\/?$|(?:setup|trust|welcome|discover|remote)$)/;
+const VIEWS = /^\/(?:$|(?:channels|claim|console|guest|invite|move|reset|settings|friends|events|template|login\/sso)(?:\/|$)|(?:login(?:\/code|\/recover)?|register|forgot|voice-check)$|oauth2\/authorize\/?$|(?:setup|trust|welcome|discover|remote)$)/;
 
 const ROUTES: Route[] = [
   { condition: { urlPattern: { pathname: "/assets/*" } }, source: "cache" },

@@ -1,9 +1,9 @@
 // Handlers that maintain voice states, calls and stages.
-import { vi } from "vitest";
+import { expect, vi } from "vitest";
 import "../../src/actions/voice/remotes/receiver.ts";
 import { connectionIs } from "../../src/store/users/session.ts";
 import "../../src/store/voice/soundboard.ts";
-import { calls, own, ownIs, joinRefused, refused, renewed, ringing, server, stages, voiceOf } from "../../src/store/voice/voice.ts";
+import { calls, knocks, own, ownEnded, ownIs, joinRefused, refused, renewed, ringing, server, stages, voiceOf } from "../../src/store/voice/voice.ts";
 import { setSounds } from "../../src/store/voice/voiceDevice.ts";
 import { ann, bob, cat, GROUP, GUILD, guild, NEW, OTHER_GUILD, ready, receive, VOICE } from "../support/session.ts";
 import type { Row, Table } from "./table.ts";
@@ -68,6 +68,15 @@ export const voiceRows: Table = {
     VOICE_JOIN_REFUSED({ sets }) {
       const refusal = { channel_id: VOICE, reason: "rooms" };
       sets(refusal, joinRefused, refusal);
+    },
+    GUEST_KNOCKS_UPDATE({ sets }) {
+      const waiting = [{ id: "1", name: "Maya" }];
+      ownIs({ phase: "connected", guildId: GUILD, channelId: VOICE });
+      sets({ guild_id: GUILD, channel_id: VOICE, knocks: waiting }, knocks, waiting);
+      // Nobody tells those who have left that a knock is over.
+      receive("VOICE_STATE_UPDATE", state(ann, { channel_id: null }));
+      expect(knocks()).toEqual([]);
+      ownEnded();
     },
     CALL_CREATE({ sets }) {
       const call = { channel_id: GROUP, ringing: [ann.id], voice_states: [state(bob, { channel_id: GROUP })] };

@@ -84,6 +84,12 @@ SCREENS: dict[str, tuple[Step, ...]] = {
     "dialog edit": (*CHANNEL_MENU, click("Edit channel")),
     "dialog edit permissions": (*CHANNEL_MENU, click("Edit channel"), click("Permissions")),
     "dialog invite": (*CHANNEL_MENU, click("Invite people")),
+    "dialog invite guests": (
+        CHANNEL,
+        menu("nav a[href$='/{voice}']"),
+        click("Invite people"),
+        press("dialog input[type=radio][value=guest]"),
+    ),
     "dialog notify": (CHANNEL, menu("nav a[href*='/{guild}']:not([data-place] *)"), click("Notif")),
     "dialog mute": (*CHANNEL_MENU, click("Mute")),
     "dialog moderate": (*MEMBER_MENU, click("Ban")),

@@ -70,7 +70,7 @@ export async function acceptInvite(code: string): Promise<Invite> {
   return joined;
 }
 
-export function createInvite(channelId: Id, options: { max_age: number; max_uses: number; role_ids?: Id[]; temporary?: boolean }): Promise<Invite> {
+export function createInvite(channelId: Id, options: { max_age: number; max_uses: number; role_ids?: Id[]; temporary?: boolean; flags?: number }): Promise<Invite> {
   return request<Invite>("POST", `/channels/${channelId}/invites`, { body: options });
 }
 

@@ -8,6 +8,7 @@ import { apply } from "../../store/index.ts";
 import { markStale } from "../../store/notifications/stale.ts";
 import { keep, read, readAll } from "../../store/shell/kept.ts";
 import { myId } from "../../store/users/session.ts";
+import { isGuestPage } from "../../core/shell/storage.ts";
 
 const DELAY_MS = 3000;
 /** Keeps urgent marks within a third of the gateway's rate limit. */
@@ -52,6 +53,8 @@ export function resetMarks(connection: typeof gateway): void {
 export function queueMark(channelId: Id, messageId: Id, isUrgent: boolean): void {
   const readAt = Math.max(version, Math.floor(serverNow()) - CLOCK_MARGIN_MS);
   const mark = { channel_id: channelId, message_id: messageId, read_at: readAt };
+  // The server keeps no marks for a guest.
+  if (isGuestPage) return apply("MESSAGE_ACK", mark);
   unconfirmed.set(channelId, mark);
   keep(storageKey(channelId), mark);
   const now = performance.now();

@@ -32,6 +32,7 @@ import { dropFiles } from "../../store/messages/files.ts";
 import { dropShared } from "../../core/messages/shared.ts";
 import { watchNetwork } from "../../gateway/network.ts";
 import { reservePool } from "../../gateway/pool.ts";
+import { isGuestPage } from "../../core/shell/storage.ts";
 
 export let connection: Connection | null = null;
 
@@ -62,9 +63,11 @@ export function resume(): void {
   void forgetEnded();
 }
 
-/** Send a gateway command. */
+const UPDATE_VOICE_STATE = 4;
+
+/** Send a gateway command. A guest has only one. */
 export function command(op: number, d: unknown): void {
-  connection?.send(op, d);
+  if (!isGuestPage || op === UPDATE_VOICE_STATE) connection?.send(op, d);
 }
 
 /** Time after which a silent server counts as away. */
@@ -74,7 +77,7 @@ const MAX_READY_AGE_MS = 30_000;
 
 /** Show what this browser knows, if the server does not answer at the start. */
 function recall(): void {
-  if (store.session.phase === "coming") import("../shell/offline.ts").then((offline) => offline.recall()).catch(() => {});
+  if (store.session.phase === "coming" && !isGuestPage) import("../shell/offline.ts").then((offline) => offline.recall()).catch(() => {});
 }
 
 /** How long an interruption stays unseen, on top of the wait that a large server asks for. */
@@ -112,7 +115,7 @@ function start(token: string): void {
   useToken(token, lost);
   store.began(token);
   setTimeout(recall, SILENT_MS);
-  startRecounts();
+  if (!isGuestPage) startRecounts();
   let isFirst = true;
   connection = new Connection(token, {
     dispatch(name, d) {
@@ -218,12 +221,14 @@ async function forgetEnded(): Promise<void> {
 /** Delete drafts, unsent messages and files, and all settings that do not belong to the device. */
 async function clean(): Promise<void> {
   forget(REVOKING, ALERT_MARKS, ...DEVICE, ...VOICE_DEVICE, ...ALERT_DEVICE);
+  // These belong to the browser's account.
+  if (isGuestPage) return;
   await dropFiles(() => true);
   await dropShared();
 }
 
 function end(reason: string): void {
-  const refused = reason ? store.token() : null;
+  const refused = reason && !isGuestPage ? store.token() : null;
   const stored = read<string | null>(store.TOKEN, null);
   // A frozen tab may hear of its session's end only after another tab has logged in or changed the password.
   const isReplaced = stored !== store.token();

@@ -30,7 +30,7 @@ function currentCall(): SavedCall | null {
   };
 }
 
-function saveCall(call: SavedCall | null): void {
+export function saveCall(call: SavedCall | null): void {
   try {
     if (call) sessionStorage.setItem(STORAGE_KEY, JSON.stringify(call));
     else sessionStorage.removeItem(STORAGE_KEY);

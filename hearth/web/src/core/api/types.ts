@@ -15,6 +15,8 @@ export interface User {
   bot?: boolean;
   /** An author from an imported community, who has no account here. */
   imported?: boolean;
+  /** A visitor in one call, who is no member. */
+  guest?: boolean;
   /** "0000" marks a webhook as the author of a message. */
   discriminator?: string;
 }
@@ -427,6 +429,11 @@ export interface Invite {
   /** True while the inviter is sanctioned. */
   paused?: boolean;
 }
+
+/** Discord's IS_GUEST_INVITE. */
+export const GUEST_LINK_FLAG = 1;
+
+export const isGuestLink = (invite: Invite): boolean => Boolean((invite.flags ?? 0) & GUEST_LINK_FLAG);
 
 export interface AuthSession {
   id_hash: string;

@@ -164,6 +164,11 @@ export const PRIVATE = of(
 export const GROUP = PRIVATE | P.MENTION_EVERYONE;
 export const GROUP_OWNER = GROUP | P.KICK_MEMBERS;
 
+/** The most that a guest can have, and only in their channel. */
+export const GUEST = of(
+  "VIEW_CHANNEL", "CONNECT", "SPEAK", "STREAM", "USE_VAD", "SEND_MESSAGES", "ADD_REACTIONS", "READ_MESSAGE_HISTORY",
+);
+
 /** The parts of a guild that the algorithm reads. */
 export interface World {
   id: Id;

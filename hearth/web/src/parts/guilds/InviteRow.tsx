@@ -1,7 +1,7 @@
 // An invite in a list, to copy or revoke.
 import type { JSX } from "solid-js";
 import { revokeInvite } from "../../actions/guilds/guilds.ts";
-import type { Invite } from "../../core/api/types.ts";
+import { type Invite, isGuestLink } from "../../core/api/types.ts";
 import { community as text } from "../../i18n/community.ts";
 import { formatter } from "../../core/time/time.ts";
 import { userName } from "../../store/users/users.ts";
@@ -27,6 +27,7 @@ function describe(invite: Invite): string {
     ...(invite.roles ?? []).map(({ name }) => words.gives({ name })),
     ...((invite.flags ?? 0) & TARGETED ? [words.targeted] : []),
   ];
+  if (isGuestLink(invite)) special.push(words.forGuests);
   if (invite.temporary) special.push(words.temporary);
   return [
     words.to({ channel: invite.channel?.name ?? "" }),

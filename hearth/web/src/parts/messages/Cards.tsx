@@ -5,7 +5,7 @@ import { getMessage } from "../../actions/messages/messages.ts";
 import { iconUrl } from "../../core/api/cdn.ts";
 import type { LinkedInvite, LinkedPlace } from "../../core/messages/links.ts";
 import { Refusal } from "../../core/api/refusal.ts";
-import type { Channel, Id, Invite, Message } from "../../core/api/types.ts";
+import { type Channel, type Id, type Invite, isGuestLink, type Message } from "../../core/api/types.ts";
 import { cards as words } from "../../i18n/cards.ts";
 import { channelName, channels, isPrivate, isVoice } from "../../store/guilds/channels.ts";
 import { authorName, guilds } from "../../store/guilds/guilds.ts";
@@ -92,6 +92,7 @@ function InviteCard(props: { code: string }): JSX.Element {
     }),
   );
   const join = async () => {
+    if (isGuestLink(invite() as Invite)) return void open(`/guest/${props.code}`, "_blank", "noopener");
     setBusy(true);
     await attempt(async () => {
       enter(await acceptInvite(props.code));
@@ -120,7 +121,7 @@ function InviteCard(props: { code: string }): JSX.Element {
                   </Button>
                 }
               >
-                <Jump to={[guild.id]} label={words.openInvite({ community: guild.name })}>
+                <Jump to={isGuestLink(one()) ? [guild.id, one().channel?.id ?? ""] : [guild.id]} label={words.openInvite({ community: guild.name })}>
                   {words.open}
                 </Jump>
               </Show>

@@ -25,6 +25,7 @@ import { MenuQuote } from "./MenuQuote.tsx";
 import { canUndoMove, undoMove } from "./moves/undo.ts";
 import { quickReactionItems } from "./reactions/quickReactionItems.tsx";
 import { actionsOf, hidesEmbeds, isEphemeral, isWrittenByPerson } from "./messageMenu.ts";
+import { isGuestPage } from "../../core/shell/storage.ts";
 
 function linkTo(message: Message, guildId: Id | undefined): string {
   return `${publicOrigin()}/channels/${guildId ?? "@me"}/${message.channel_id}/${message.id}`;
@@ -50,7 +51,7 @@ export function menuOf(message: Message, of: Channel, row: Element, pressed?: El
   if (isEphemeral(message))
     return joinSections(copying, [{ text: words.dismiss, icon: "close", run: () => dismissMessage(message) }]);
   const writerId = message.page?.editor_id ?? message.author.id;
-  const canReport = isWrittenByPerson(message) && writerId !== myId();
+  const canReport = isWrittenByPerson(message) && writerId !== myId() && !isGuestPage;
   const report = () => openDialog({ kind: "report", guildId: of.guild_id, userId: writerId, message });
   const canQuote = Boolean(can.reply && message.content && activeComposer(message.channel_id));
   return joinSections(
@@ -76,7 +77,10 @@ export function menuOf(message: Message, of: Channel, row: Element, pressed?: El
       can.publish && { text: words.publish, icon: "megaphone", run: can.publish },
       can.endPoll && { text: words.endPoll, icon: "poll", run: can.endPoll },
     ],
-    [...copying, { text: words.copyLink, icon: "link", fold: "phone", run: () => void copy(linkTo(message, of.guild_id)) }],
+    [
+      ...copying,
+      !isGuestPage && { text: words.copyLink, icon: "link", fold: "phone", run: () => void copy(linkTo(message, of.guild_id)) },
+    ],
     [
       Boolean(message.reactions?.length) && {
         text: words.reactors,
@@ -93,12 +97,13 @@ export function menuOf(message: Message, of: Channel, row: Element, pressed?: El
         fold: "phone",
         run: can.embeds,
       },
-      isWebhook(message.author) && {
-        text: words.webhook,
-        icon: "key",
-        fold: "always",
-        run: () => openDialog({ kind: "webhook", message }),
-      },
+      isWebhook(message.author) &&
+        !isGuestPage && {
+          text: words.webhook,
+          icon: "key",
+          fold: "always",
+          run: () => openDialog({ kind: "webhook", message }),
+        },
       can.share && { text: message.page ? words.pageEditors : words.makePage, icon: "document", fold: "always", run: can.share },
       roleMenuItem(message, of),
       ...(commandHooks()?.menu(3, message.id) ?? []),

@@ -9,6 +9,7 @@ import { type Message, MessageFlag } from "../../core/api/types.ts";
 import { channels } from "../../store/guilds/channels.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
 import { ownOrigins } from "../../store/shell/origins.ts";
+import { isGuestPage } from "../../core/shell/storage.ts";
 
 const Cards = lazy(() => import("./Cards.tsx"));
 const Embeds = lazy(async () => ({ default: (await import("./embeds/Embeds.tsx")).Embeds }));
@@ -19,7 +20,7 @@ const CARD_PX = 72;
 export function Linked(props: { message: Message; guildId?: string }): JSX.Element {
   createEffect(() => watchSharedUrls(props.message));
   const links = createMemo(() => {
-    if (props.message.flags & MessageFlag.SUPPRESS_EMBEDS) return [];
+    if (props.message.flags & MessageFlag.SUPPRESS_EMBEDS || isGuestPage) return [];
     return linkedHere(props.message.content, ownOrigins(), (url) => localTarget(url)?.path).filter((to) => {
       if ("invite" in to) return true;
       const channel = channels[to.channel ?? ""];

@@ -34,6 +34,8 @@ import { memberRoleIcon } from "../guilds/roles/RoleIcon.tsx";
 import { systemSign } from "./system.ts";
 import { leave, menuIsAt, reach } from "./toolbar.ts";
 import ContextMenu from "./ContextMenu.tsx";
+import { users } from "../../store/users/users.ts";
+import { GuestTag } from "../users/GuestTag.tsx";
 
 const SelectBox = lazy(() => import("./selection/SelectBox.tsx"));
 
@@ -200,6 +202,7 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
         {named() && memberRoleIcon(guildId, author().id)}
         {named() && timeoutMark(guildId, author().id)}
         {botMark}
+        {(users[author().id] ?? author()).guest && <GuestTag />}
         {askerMark}
         {originOf(message()) && <span class={styles.bot}>{originOf(message())}</span>}
         <time class={styles.time} datetime={message().timestamp} title={over() ? full(at) : undefined}>

@@ -19,6 +19,7 @@ import { messageKey } from "./messageKeys.ts";
 import { hasReacted } from "./reactions/quickReactions.tsx";
 import { isLeaving, removeSoon } from "./undo.ts";
 import { memberOf } from "../../store/guilds/guilds.ts";
+import { isGuestPage } from "../../core/shell/storage.ts";
 
 /** The message whose deletion waits for a confirmation. */
 const [doomed, setDoomed] = createSignal<Message | null>(null);
@@ -146,6 +147,7 @@ export function actionsOf(message: Message, of: Channel): MessageActions {
       found.embeds = () => void attempt(() => actions.showEmbeds(message, hidesEmbeds(message)));
   }
   if ((found.remove || found.forward) && !isLeaving(message.id)) found.select = () => startSelection(message);
+  if (isGuestPage) return { react: found.react, quick: found.quick, reply: found.reply, edit: found.edit, remove: found.remove };
   return found;
 }
 

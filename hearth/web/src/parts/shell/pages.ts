@@ -15,7 +15,7 @@ import { findEarlier, goBackTo, insertBelow, navigate, path } from "../../ui/rou
 /** "main" is what the path shows in the main window, and "outside" is any other path, such as the settings. */
 export type Page = "main" | "home" | "members" | "panel" | "catchUp" | "outside";
 
-export const isMainPath = (at: string): boolean => /^\/(channels|discover|events)(\/|$)/.test(at);
+export const isMainPath = (at: string): boolean => /^\/(channels|discover|events|guest)(\/|$)/.test(at);
 export const inMainWindow = (): boolean => isMainPath(path());
 export const isAtHome = (): boolean => narrow() && pane() === "nav";
 

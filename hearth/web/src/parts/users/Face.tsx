@@ -10,6 +10,7 @@ import { knownStatusOf } from "../../store/users/strangers.ts";
 import { users } from "../../store/users/users.ts";
 import { Avatar } from "../../ui/Avatar.tsx";
 import styles from "../messages/Message.module.css";
+import { GuestTag } from "./GuestTag.tsx";
 
 export function Face(props: { id: string; guildId?: string; size?: number; status?: boolean }): JSX.Element {
   return (
@@ -42,6 +43,7 @@ export const originOf = (message: Authored): string | false | undefined => (mess
 
 /** Tells a webhook or an imported author from a member with the same name. */
 export function AppMark(props: { message: Authored }): JSX.Element {
+  if ((users[props.message.author.id] ?? props.message.author).guest) return <GuestTag />;
   return <>{(isWebhook(props.message.author) || originOf(props.message)) && <span class={styles.bot}>{originOf(props.message) || words.app}</span>}</>;
 }
 

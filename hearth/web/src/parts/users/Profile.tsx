@@ -34,8 +34,9 @@ import { ProfileMutuals } from "./ProfileMutuals.tsx";
 import { ProfilePopover } from "./ProfilePopover.tsx";
 import { ProfileRoles } from "./ProfileRoles.tsx";
 import { ProfileVoice } from "./ProfileVoice.tsx";
-import { canMessage, hasAccount } from "./rights.ts";
+import { canMessage, hasAccount, sharesOnlyCall } from "./rights.ts";
 import { BotCard } from "../bots/BotCard.tsx";
+import { isGuestPage } from "../../core/shell/storage.ts";
 
 const ImportedCard = lazy(() => import("../imports/ImportedCard.tsx"));
 
@@ -49,7 +50,8 @@ export default function Profile(props: { shown: Shown }): JSX.Element {
   );
   const main = () => loaded(reply)?.user_profile;
   const inGuild = () => loaded(reply)?.guild_member_profile;
-  const names = () => (isDeleted(users[id]) ? [] : [users[id]?.username, users[id]?.global_name, nicknameOf(id)]);
+  const names = () =>
+    isDeleted(users[id]) || users[id]?.guest ? [] : [users[id]?.username, users[id]?.global_name, nicknameOf(id)];
   createEffect(() => {
     // The loaded sections push the note down.
     if (focusNote && loaded(reply)) document.activeElement?.scrollIntoView({ block: "nearest" });
@@ -77,7 +79,7 @@ export default function Profile(props: { shown: Shown }): JSX.Element {
         <ProfileVoice id={id} guildId={guildId} />
         <ProfileActivities id={id} />
         <Show when={!isOwn && loaded(reply)}>{(profile) => <ProfileMutuals profile={profile()} />}</Show>
-        <Show when={memberOf(guildId, id) && guildId} keyed>
+        <Show when={!sharesOnlyCall(id) && memberOf(guildId, id) && guildId} keyed>
           {(guild) => (
             <>
               <ProfileRoles id={id} guildId={guild} />
@@ -85,8 +87,8 @@ export default function Profile(props: { shown: Shown }): JSX.Element {
             </>
           )}
         </Show>
-        <Suspense>{users[id]?.imported && <ImportedCard id={id} guildId={guildId} />}</Suspense>
-        <Show when={!users[id]?.imported}>
+        <Suspense>{users[id]?.imported && !isGuestPage && <ImportedCard id={id} guildId={guildId} />}</Suspense>
+        <Show when={!users[id]?.imported && !sharesOnlyCall(id)}>
           <Dates id={id} guildId={guildId} />
           {!isOwn && <ProfileNote id={id} />}
         </Show>
@@ -110,7 +112,7 @@ function Actions(props: { id: Id; guildId?: Id }): JSX.Element {
             <Button onClick={() => sendFriendRequest(id)}>{text.add}</Button>
           </Show>
         </Show>
-        <Show when={id === myId()}>
+        <Show when={id === myId() && !isGuestPage}>
           <Button icon="pencil" onClick={() => editProfile()}>
             {text.edit}
           </Button>

@@ -9,6 +9,7 @@ import { Icon } from "../../ui/Icon.tsx";
 import { memberRoleIcon } from "../guilds/roles/RoleIcon.tsx";
 import { timeoutMark } from "./timeouts.tsx";
 import styles from "./UserBadges.module.css";
+import { GuestTag } from "./GuestTag.tsx";
 
 export function UserBadges(props: { id: Id; guildId?: Id; ownerId?: Id | null }): JSX.Element {
   const owner = () => (props.guildId ? userProfile.owner : userProfile.groupOwner);
@@ -21,6 +22,7 @@ export function UserBadges(props: { id: Id; guildId?: Id; ownerId?: Id | null })
           <Icon name="crown" size={14} />
         </span>
       </Show>
+      {users[props.id]?.guest && <GuestTag />}
       <Show when={users[props.id]?.bot}>
         <span class={styles.bot}>{profile.bot}</span>
       </Show>

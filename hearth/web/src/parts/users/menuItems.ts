@@ -21,7 +21,7 @@ import { joinSections, type Section } from "../shell/sections.ts";
 import { hideProfile, showProfile, shownProfile } from "./profile.ts";
 import { callUser, closeOverlays, editProfile, messageUser, sendFriendRequest } from "./contact.ts";
 import { memberSections } from "./memberItems.tsx";
-import { canMessage, hasAccount } from "./rights.ts";
+import { canMessage, hasAccount, sharesOnlyCall } from "./rights.ts";
 import type { UserTarget } from "./userMenu.ts";
 import { voiceItems } from "./voiceItems.ts";
 
@@ -36,6 +36,7 @@ export function userSections(target: UserTarget): Section[] {
   const profileItem: Section = [
     !isProfileOpen(id) && { text: text.profile, icon: "user", run: () => showProfile(id, guildId, at) },
   ];
+  if (sharesOnlyCall(id)) return [[...profileItem, mentionItem(id, guildId)], voiceItems(id, guildId)];
   if (!hasAccount(id)) return [profileItem];
   return [
     [...profileItem, ...contactItems(target)],
@@ -48,12 +49,17 @@ export function userSections(target: UserTarget): Section[] {
 /** The menu leaves out what the open profile card already shows. */
 const isProfileOpen = (id: Id) => shownProfile()?.id === id;
 
-function contactItems({ id, guildId, at }: UserTarget): Section {
-  const isHere = place().guild === (guildId ?? "@me");
+const isOnScreen = (guildId: Id | undefined) => place().guild === (guildId ?? "@me");
+
+function mentionItem(id: Id, guildId: Id | undefined): MenuItem | false {
   const mention = () => {
     closeOverlays();
     insertMention(id);
   };
+  return isOnScreen(guildId) && canMention() && { text: text.mention, icon: "at", run: mention };
+}
+
+function contactItems({ id, guildId, at }: UserTarget): Section {
   const note: MenuItem = {
     text: notes[id] ? text.editNote : text.addNote,
     icon: "pencil",
@@ -61,11 +67,11 @@ function contactItems({ id, guildId, at }: UserTarget): Section {
     run: () => showProfile(id, guildId, at, { focusNote: true }),
   };
   return [
-    isHere && canMention() && { text: text.mention, icon: "at", run: mention },
+    mentionItem(id, guildId),
     canMessage(id) && !isProfileOpen(id) && { text: profile.message, icon: "chat", run: () => messageUser(id) },
     canMessage(id) && !users[id]?.bot && { text: text.call, fold: "phone", icon: "phone", run: () => callUser(id) },
     id !== myId() && !isProfileOpen(id) && note,
-    ...((isHere && commandHooks()?.menu(2, id, hideProfile)) || []),
+    ...((isOnScreen(guildId) && commandHooks()?.menu(2, id, hideProfile)) || []),
   ];
 }
 

@@ -8,9 +8,13 @@ import { isBlocked } from "../../store/users/relationships.ts";
 import { myId } from "../../store/users/session.ts";
 import { isDeleted, users } from "../../store/users/users.ts";
 import { rankOf } from "../moderation/members/rights.ts";
+import { isGuestPage } from "../../core/shell/storage.ts";
 
-/** Imported authors and deleted accounts are only a name. */
-export const hasAccount = (id: Id): boolean => !users[id]?.imported && !isDeleted(users[id]);
+/** Return whether either side is a guest. All that the two share is the call. */
+export const sharesOnlyCall = (id: Id): boolean => isGuestPage || Boolean(users[id]?.guest);
+
+/** Imported authors, deleted accounts and guests are only a name. To a guest, so is everybody. */
+export const hasAccount = (id: Id): boolean => !users[id]?.imported && !isDeleted(users[id]) && !sharesOnlyCall(id);
 
 export const canMessage = (id: Id): boolean => id !== myId() && hasAccount(id) && !isBlocked(id);
 

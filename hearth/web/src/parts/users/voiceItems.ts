@@ -11,6 +11,9 @@ import { changeVolume, volumeOf } from "../../store/voice/voiceDevice.ts";
 import { attempt } from "../../ui/toast.tsx";
 import type { Section } from "../shell/sections.ts";
 import { canMoveMembersTo } from "../voice/memberDrag.ts";
+import { guests } from "../../i18n/guests.ts";
+import { users } from "../../store/users/users.ts";
+import { guestRemoval } from "../voice/guestRemoval.ts";
 
 /** In percent. */
 export const MAX_VOLUME = 200;
@@ -69,7 +72,9 @@ function moderatorItems(guildId: Id, channel: Channel, state: VoiceState): Secti
   if (may(channel, "DEAFEN_MEMBERS")) {
     items.push({ text: text.deafenForAll, fold: "phone", toggle: true, checked: deaf, run: change({ deaf: !deaf }) });
   }
-  if (may(channel, "MOVE_MEMBERS")) {
+  const remove = guestRemoval(guildId, id);
+  if (remove) items.push({ text: guests.remove, icon: "logout", bad: true, run: remove });
+  if (may(channel, "MOVE_MEMBERS") && !users[id]?.guest) {
     const destinations = channelTree(guildId)
       .flatMap((branch) => branch.channels)
       .filter((other) => isVoice(other) && other.id !== channel.id)

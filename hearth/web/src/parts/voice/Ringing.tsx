@@ -1,11 +1,11 @@
-// The cards that wait for an answer on every screen: incoming calls, and what a stage asks.
+// The cards that wait for an answer on every screen: incoming calls, guests' knocks, and what a stage asks.
 import { createSignal, For, type JSX, onCleanup, Show, Suspense } from "solid-js";
 import { Portal } from "solid-js/web";
 import { decline } from "../../actions/voice/voice.ts";
 import type { Id } from "../../core/api/types.ts";
 import { ringing as text } from "../../i18n/ringing.ts";
 import { channelName, channels } from "../../store/guilds/channels.ts";
-import { ringing, voicesIn } from "../../store/voice/voice.ts";
+import { knocks, ringing, voicesIn } from "../../store/voice/voice.ts";
 import { Button } from "../../ui/Button.tsx";
 import { lazy } from "../../ui/loading/lazy.ts";
 import { attempt } from "../../ui/toast.tsx";
@@ -14,6 +14,7 @@ import { answerCall } from "./showCall.ts";
 import { hasStagePrompt, joinedStage } from "./stagePrompts.ts";
 import styles from "./Ringing.module.css";
 
+const KnockCard = lazy(() => import("./KnockCard.tsx"));
 const StageCard = lazy(() => import("./StageCard.tsx"));
 
 export function Ringing(): JSX.Element {
@@ -36,6 +37,9 @@ export function Ringing(): JSX.Element {
           <div ref={show} popover="manual" data-ringing class={styles.calls}>
             <For each={ringing()}>{(id) => <Card id={id} />}</For>
             <Suspense>
+              <Show when={knocks().length}>
+                <KnockCard />
+              </Show>
               <Show when={hasStagePrompt() && joinedStage()}>{(stage) => <StageCard stage={stage()} />}</Show>
             </Suspense>
           </div>

@@ -18,6 +18,7 @@ import { follow } from "../../ui/router.ts";
 import { EncryptionNote } from "./Encryption.tsx";
 import { HoldToTalk } from "./HoldToTalk.tsx";
 import styles from "./VoiceNotes.module.css";
+import { isGuestPage } from "../../core/shell/storage.ts";
 
 /** Return the state of the connection in a few words. */
 export function phaseWords(): string {
@@ -65,7 +66,7 @@ export function VoiceNotes(props: { more?: JSX.Element }): JSX.Element {
                     {failure().unanswered ? text.notes.callAgain : text.notes.again}
                   </Button>
                 </Show>
-                <Show when={failure().check}>
+                <Show when={failure().check && !isGuestPage}>
                   <a href="/voice-check" onClick={follow}>
                     {text.notes.check}
                   </a>

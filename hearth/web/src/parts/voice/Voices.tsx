@@ -17,6 +17,8 @@ import styles from "./Voices.module.css";
 import { touch } from "../../ui/media.ts";
 import { canDragMember, startMemberDrag } from "./memberDrag.ts";
 import ChannelStatus from "./ChannelStatus.tsx";
+import { users } from "../../store/users/users.ts";
+import { GuestTag } from "../users/GuestTag.tsx";
 
 const text = voice.people;
 
@@ -73,6 +75,7 @@ export function Voices(props: { channel: Channel }): JSX.Element {
                   <Face id={one.user_id} guildId={props.channel.guild_id} size={24} />
                 </span>
                 <span class="cut grow">{nameIn(props.channel.guild_id, one.user_id)}</span>
+                {users[one.user_id]?.guest && <GuestTag />}
                 <span class="unseen">{voiceWords(one)}</span>
                 <Show when={one.self_video}>
                   <Icon name="camera" size={16} />

@@ -5,6 +5,7 @@ import { isVoice, may } from "../../store/guilds/channels.ts";
 import { myId } from "../../store/users/session.ts";
 import { canJoin, own } from "../../store/voice/voice.ts";
 import { attempt } from "../../ui/toast.tsx";
+import { users } from "../../store/users/users.ts";
 
 /** Identifies the drag itself, because `dragged` outlives it and a drag can come from another window. */
 const dragType = (userId: Id) => `application/x-hearth-member-${userId}`;
@@ -13,7 +14,8 @@ let dragged: { userId: Id; from: Channel } | undefined;
 
 const isOwnConnection = (userId: Id, from: Channel) => userId === myId() && own.channelId === from.id;
 
-export const canDragMember = (userId: Id, from: Channel): boolean => isOwnConnection(userId, from) || may(from, "MOVE_MEMBERS");
+export const canDragMember = (userId: Id, from: Channel): boolean =>
+  !users[userId]?.guest && (isOwnConnection(userId, from) || may(from, "MOVE_MEMBERS"));
 
 export const canMoveMembersTo = (channel: Channel): boolean => may(channel, "CONNECT") && may(channel, "MOVE_MEMBERS");
 

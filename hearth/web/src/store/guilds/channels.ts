@@ -4,7 +4,7 @@ import { batch } from "solid-js";
 import { createStore, produce, reconcile, unwrap } from "solid-js/store";
 import { CHANNEL_SETTINGS, type UnreadStateObject } from "../../core/api/schema.ts";
 import { pickSettings } from "../../core/api/settings.ts";
-import { GROUP, GROUP_OWNER, keptUnderSanction, LOCKED_DM, P, type Permission, PRIVATE, resolve, type World } from "../../core/guilds/permissions.ts";
+import { GROUP, GROUP_OWNER, GUEST, keptUnderSanction, LOCKED_DM, P, type Permission, PRIVATE, resolve, type World } from "../../core/guilds/permissions.ts";
 import { compare, createdMs, newer } from "../../core/api/snowflake.ts";
 import { isArchived, isForum, isThread, type ThreadMember } from "../../core/threads/threads.ts";
 import { type Channel, ChannelType, type Guild, type Id, type Message, MessageType, type User } from "../../core/api/types.ts";
@@ -137,6 +137,7 @@ export function permissionsIn(guildId: Id | undefined, channel: Channel | undefi
   // Subscribes the caller to the end of a timeout.
   isFuture(member.communication_disabled_until);
   const bits = resolve(world, member, channel ?? null, wallMs);
+  if (member.user.guest) return channel ? bits & GUEST : 0n;
   // Like a timeout, the verification level leaves the access to messages. A hold has rules of its own.
   const unverified = userId === myId() && unmet[world.id] && !member.holds && wallMs !== Infinity;
   return unverified ? bits & keptUnderSanction(channel, userId) : bits;

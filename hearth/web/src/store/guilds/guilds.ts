@@ -65,7 +65,9 @@ function shown(d: Whole): Guild {
 }
 
 const byId = <T extends { id: Id }>(list: T[]): Record<Id, T> => Object.fromEntries(list.map((one) => [one.id, one]));
-const byUser = (list: Member[]): Record<Id, Member> => Object.fromEntries(list.map((one) => [one.user.id, one]));
+/** Other guests aren't stored, which keeps them out of all lists, pickers and counts of members. */
+const isStored = ({ user }: Pick<Member, "user">): boolean => !user.guest || user.id === myId();
+const byUser = (list: Member[]): Record<Id, Member> => Object.fromEntries(list.filter(isStored).map((one) => [one.user.id, one]));
 
 const sortedGuilds = sharedMemo(() => Object.values(guilds).sort((a, b) => a.joined_at.localeCompare(b.joined_at) || compare(a.id, b.id)));
 
@@ -120,6 +122,7 @@ export function colourIn(guildId: Id | undefined, userId: Id): string | undefine
 
 export function noteMember(guildId: Id, member: Partial<Member> & { user: Member["user"] }): void {
   learn(member.user);
+  if (!isStored(member)) return;
   const was = members[guildId]?.[member.user.id];
   if (!members[guildId]) setMembers(guildId, {});
   setMembers(guildId, member.user.id, {

@@ -3,13 +3,14 @@ import { type Accessor, batch, createSignal, type Setter, untrack } from "solid-
 import { PARTS_KEY } from "../../core/api/early.ts";
 import { merge } from "../../core/shell/merge.ts";
 import { dropCarried } from "./carried.ts";
+import { isGuestPage, storage } from "../../core/shell/storage.ts";
 
 const PREFIX = "hearth.";
 
 /** Return a stored value, or `otherwise` if there is none or the storage is blocked. */
 export function read<T>(name: string, otherwise: T): T {
   try {
-    const text = localStorage.getItem(PREFIX + name);
+    const text = storage().getItem(PREFIX + name);
     return text === null ? otherwise : (JSON.parse(text) as T);
   } catch {
     return otherwise;
@@ -18,8 +19,8 @@ export function read<T>(name: string, otherwise: T): T {
 
 function write(key: string, value: unknown): boolean {
   try {
-    if (value === null || value === undefined) localStorage.removeItem(key);
-    else localStorage.setItem(key, JSON.stringify(value));
+    if (value === null || value === undefined) storage().removeItem(key);
+    else storage().setItem(key, JSON.stringify(value));
     return true;
   } catch {
     return false;
@@ -38,7 +39,7 @@ export function keep(name: string, value: unknown): boolean {
 export function readAll<T>(begin: string): Record<string, T> {
   const found: Record<string, T> = {};
   try {
-    for (const key of Object.keys(localStorage)) {
+    for (const key of Object.keys(storage())) {
       if (!key.startsWith(PREFIX + begin)) continue;
       const name = key.slice(PREFIX.length);
       const value = read<T | null>(name, null);
@@ -101,8 +102,8 @@ export function forget(...kept: string[]): void {
   batch(() => resets.forEach((reset, name) => kept.includes(name) || reset()));
   try {
     for (const key of Object.keys(sessionStorage)) if (key.startsWith(PREFIX)) sessionStorage.removeItem(key);
-    for (const key of Object.keys(localStorage)) {
-      if (key.startsWith(PREFIX) && !kept.some((name) => key === PREFIX + name)) localStorage.removeItem(key);
+    for (const key of Object.keys(storage())) {
+      if (key.startsWith(PREFIX) && !kept.some((name) => key === PREFIX + name)) storage().removeItem(key);
     }
   } catch {
     // A blocked storage has nothing to remove.
@@ -120,6 +121,7 @@ export function forgetKnown(): void {
   dropCarried();
   keep("owner", null);
   keep("guildParts", null);
+  if (isGuestPage) return;
   // Only pages with a secure connection have caches.
   void globalThis.caches?.delete(PICTURES);
   try {

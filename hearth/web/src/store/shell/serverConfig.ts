@@ -11,6 +11,7 @@ const DEFAULTS: Omit<ServerConfigObject, "identity"> = {
   public_archive: false,
   guild_creators: "everyone",
   has_sso: false,
+  guest_links: false,
   public_url: null,
   limits: { message_length: 4000, emojis: 250, stickers: 60, sounds: 48 },
 };

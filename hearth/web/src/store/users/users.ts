@@ -17,9 +17,9 @@ export { users };
 export function learn(user: User | undefined | null): void {
   if (!user) return;
   const was = users[user.id];
-  if (was && was.global_name === user.global_name && was.username === user.username && was.avatar === user.avatar) return;
-  const { id, username, global_name, avatar, bot, imported } = user;
-  setUsers(id, { id, username, global_name: global_name ?? null, avatar: avatar ?? null, bot, imported });
+  if (was && was.global_name === user.global_name && was.username === user.username && was.avatar === user.avatar && was.guest === user.guest) return;
+  const { id, username, global_name, avatar, bot, imported, guest } = user;
+  setUsers(id, { id, username, global_name: global_name ?? null, avatar: avatar ?? null, bot, imported, guest });
 }
 
 /** Return whether a user is online, apart from temporary statuses. */

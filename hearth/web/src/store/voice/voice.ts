@@ -72,7 +72,17 @@ const [refused, setRefused] = createSignal<{ session_id: string; reason: Refusal
 const [joinRefused, setJoinRefused] = createSignal<{ channel_id: Id; reason: string }>();
 export { joinRefused, refused, renewed, server };
 
+interface Knock {
+  id: string;
+  name: string;
+}
+
+const [knockList, setKnockList] = createSignal<{ channel_id: Id; knocks: Knock[] }>();
+
 // Queries
+
+/** Return the visitors who wait to be let into this tab's call. */
+export const knocks = (): Knock[] => (knockList()?.channel_id === callChannelId() && knockList()?.knocks) || [];
 
 export const homeOf = (channel: Channel): Id => channel.guild_id ?? channel.id;
 
@@ -225,6 +235,7 @@ function note(d: VoiceState & { by_moderator?: boolean }): void {
   const home = homeOfState(d);
   if (!home) return;
   const { member, ...state } = d;
+  if (d.user_id === myId() && d.channel_id !== knockList()?.channel_id) setKnockList();
   if (d.by_moderator && home === own.guildId) setOwn("refusal", "moderator");
   if (popped()?.userId === d.user_id && home === (own.guildId ?? own.channelId) && d.channel_id !== own.channelId) setPopped(null);
   if (member && d.guild_id && guilds[d.guild_id]) noteMember(d.guild_id, member);
@@ -253,6 +264,7 @@ export const reducers: Reducers = {
   READY(d: { guilds: Told[] }) {
     setStates(reconcile(Object.fromEntries(d.guilds.map((guild) => [guild.id, byUser(guild.voice_states)]))));
     setCalls(reconcile({}));
+    setKnockList();
     unavailableGuilds.clear();
     for (const guild of d.guilds) if (guild.unavailable) unavailableGuilds.add(guild.id);
     setStages(reconcile(Object.fromEntries(d.guilds.flatMap((guild) => guild.stage_instances ?? []).map((one) => [one.channel_id, one]))));
@@ -278,6 +290,7 @@ export const reducers: Reducers = {
     setCalls(produce((all) => void delete all[d.id]));
   },
   VOICE_STATE_UPDATE: note,
+  GUEST_KNOCKS_UPDATE: setKnockList,
   VOICE_SERVER_UPDATE(d: { token: string; endpoint: string | null; guild_id: Id | null; channel_id?: Id }) {
     const home = d.guild_id ?? d.channel_id;
     if (home) setServer({ token: d.token, endpoint: d.endpoint, home });

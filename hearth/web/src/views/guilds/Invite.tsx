@@ -3,7 +3,7 @@ import { type Accessor, createEffect, createSignal, type JSX, Show } from "solid
 import { acceptInvite, lookUpInvite } from "../../actions/guilds/guilds.ts";
 import { iconUrl } from "../../core/api/cdn.ts";
 import { Refusal, reasonOf } from "../../core/api/refusal.ts";
-import type { Invite as InviteObject } from "../../core/api/types.ts";
+import { type Invite as InviteObject, isGuestLink } from "../../core/api/types.ts";
 import { entry } from "../../i18n/entry.ts";
 import { enter } from "../../parts/guilds/joined.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
@@ -21,6 +21,7 @@ import { LegalLinks } from "../../parts/shell/LegalLinks.tsx";
 import { Brand } from "../users/auth/Brand.tsx";
 import { serverName } from "../../store/shell/identity.ts";
 import { Invited } from "../../parts/community/events/Invited.tsx";
+import { channels } from "../../store/guilds/channels.ts";
 
 const text = entry.invite;
 
@@ -34,12 +35,19 @@ interface LookedUp {
   reason: string;
 }
 
+/** Those who can see the call's channel go there. All others knock, on a page that leaves their own session alone. */
+function openGuestLink({ code, guild, channel }: InviteObject): void {
+  if (channel && channels[channel.id]) navigate(`/channels/${guild.id}/${channel.id}`, { replace: true });
+  else location.replace(`/guest/${code}`);
+}
+
 /** Look up an invite. The accessor gives undefined until the server answers. */
 export function lookUp(code: Accessor<string | null>): Accessor<LookedUp | undefined> {
   const [invite, setInvite] = createSignal<LookedUp>();
   createResource(() => code() || null, async (of) => {
     await lookUpInvite(of, { guild_scheduled_event_id: /[?&]event=(\d{1,19})\b/.exec(location.search)?.[1], with_accepted: true }).then(
       (found) => {
+        if (isGuestLink(found)) return openGuestLink(found);
         if (found.channel) keep(INVITED_TO, { [found.guild.id]: found.channel });
         setInvite({ found, title: "", reason: "" });
       },

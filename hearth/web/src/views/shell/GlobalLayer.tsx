@@ -6,7 +6,7 @@ import { inMainWindow } from "../../parts/shell/keyboard/navigation.ts";
 import { useShortcuts } from "../../parts/shell/keyboard/shortcuts.ts";
 import { setSwitching, switching } from "../../parts/shell/keyboard/switcher.ts";
 import { shareLastChannel } from "../../parts/shell/landing.ts";
-import { own, ringing } from "../../store/voice/voice.ts";
+import { knocks, own, ringing } from "../../store/voice/voice.ts";
 import { KeyBuffer } from "../../ui/loading/KeyBuffer.ts";
 import { serverConfig } from "../../store/shell/serverConfig.ts";
 import { whenSettled, whenWanted } from "../../store/shell/settled.ts";
@@ -84,7 +84,7 @@ export function GlobalLayer(): JSX.Element {
           <MiniPlayer />
         </Suspense>
       </Show>
-      <Show when={ringing().length || hasStagePrompt()}>
+      <Show when={ringing().length || knocks().length || hasStagePrompt()}>
         <Ringing />
       </Show>
       <Show when={dialog()?.kind === "keys"}>

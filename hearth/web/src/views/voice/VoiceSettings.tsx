@@ -22,6 +22,7 @@ import { KeyField } from "./KeyField.tsx";
 import { RemoteSettings } from "./remotes/RemoteSettings.tsx";
 import page from "../settings/Settings.module.css";
 import styles from "./VoiceSettings.module.css";
+import { isGuestPage } from "../../core/shell/storage.ts";
 
 /** Return whether to offer the priority key: to those who can use it, or have one to remove. */
 function offersPriority(): boolean {
@@ -80,11 +81,13 @@ export default function VoiceSettings(): JSX.Element {
   const always = () => threshold() <= LOWEST_DB;
   return (
     <div class={page.section}>
-      <h1>{text.title}</h1>
-      <p class="soft">{text.about}</p>
-      <p>
-        <a href="/voice-check" onClick={follow}>{text.check}</a>
-      </p>
+      <Show when={!isGuestPage}>
+        <h1>{text.title}</h1>
+        <p class="soft">{text.about}</p>
+        <p>
+          <a href="/voice-check" onClick={follow}>{text.check}</a>
+        </p>
+      </Show>
       <div class={page.part}>
         <Show when={found.latest} keyed>
           {(list) => (
@@ -172,7 +175,7 @@ export default function VoiceSettings(): JSX.Element {
         <Switch label={text.sounds.label} hint={text.sounds.hint} checked={sounds()} onChange={setSounds} />
         <Switch label={text.direct.label} hint={text.direct.hint} checked={direct()} onChange={setDirect} />
       </div>
-      <RemoteSettings />
+      {!isGuestPage && <RemoteSettings />}
       <div class={page.part}>
         <Show when={found.latest} keyed>
           {(list) => <SelectField label={text.camera} value={camera()} options={options(list.cameras, camera())} onChange={(event) => setCamera(event.currentTarget.value)} />}

@@ -17,6 +17,7 @@ import {
 } from "../../../store/messages/uploads.ts";
 import { originalPhotos, setOriginalPhotos } from "../../../store/shell/prefs.ts";
 import { isMobile, transferFile } from "./transfer.ts";
+import { isGuestPage } from "../../../core/shell/storage.ts";
 
 /** Maximum files per message. */
 export const MOST_FILES = 10;
@@ -56,7 +57,7 @@ createRoot(() => {
     });
   });
 });
-void dropFiles((key) => deviceNow() - nonceMs(key) > KEPT_MS && !isQueuedFile(key));
+if (!isGuestPage) void dropFiles((key) => deviceNow() - nonceMs(key) > KEPT_MS && !isQueuedFile(key));
 
 /** Put files into a channel's composer and upload them; return how many exceed the limit of a message. */
 export function attach(channelId: Id, files: Iterable<File>): number {

@@ -65,6 +65,7 @@ import { Closed } from "./Closed.tsx";
 import { Replying } from "./Replying.tsx";
 import { SlowMode } from "./SlowMode.tsx";
 import { UploadTray } from "./UploadTray.tsx";
+import { isGuestPage } from "../../../core/shell/storage.ts";
 
 const loadCommands = () => import("../../bots/commands/Commands.tsx");
 const Commands = lazy(loadCommands);
@@ -135,6 +136,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
   const canAttach = createMemo(() => can() && may(channels[id], "ATTACH_FILES"));
   const canSpeak = () => canAttach() && may(channels[id], "SEND_VOICE_MESSAGES") && !ready();
   const ready = () => text().trim() !== "" || uploadsIn(id).length > 0;
+  const canPlan = () => ready() && !isGuestPage;
   const parsed = createMemo(() => parseMessage(text(), emoticons()));
   const left = () => maxMessageLength() - [...parsed().content].length;
   const reply = () => replyingTo(id) ?? undefined;
@@ -176,9 +178,9 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
   const write = (next: string) => batch(() => draft(id, next));
   onCleanup(() => endSelection(id));
   typeAnywhere(() => (isActive() ? area() : undefined));
-  if (!lineLoaded()) whenSettled(() => loadScheduledLine().then(() => setLineLoaded(true)));
+  if (!lineLoaded() && !isGuestPage) whenSettled(() => loadScheduledLine().then(() => setLineLoaded(true)));
   whenSettled(() => Promise.all([ExpressionPicker.preload(), loadWarmUp().then(({ warmUpPicker }) => warmUpPicker())]));
-  if (!commandsLoaded()) whenSettled(() => loadCommands().then(() => setCommandsLoaded(true)));
+  if (!commandsLoaded() && !isGuestPage) whenSettled(() => loadCommands().then(() => setCommandsLoaded(true)));
 
   const input = (value: string) => {
     write(value);
@@ -229,7 +231,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
     else if (validate()) plan({ content: scheduledText(), attached: true });
   };
   // Small screens have no room for the clock.
-  const held = longPress(() => ready() && planText());
+  const held = longPress(() => canPlan() && planText());
   // The person may have closed the dialog and gone on writing, also in another channel.
   const sentLater = (message: Planned) => {
     if (replyingTo(id)?.id === message.replyTo) setReplyingTo(id, null);
@@ -259,7 +261,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
       items.push({ text: words.createPoll, icon: "poll", run: () => openDialog({ kind: "poll", channelId: id }) });
     }
     items.push({ text: labels.rollDice, icon: "dice", run: () => setRolling(true) });
-    if (ready() && narrow()) items.push({ text: composer.later, icon: "clock", run: planText });
+    if (canPlan() && narrow()) items.push({ text: composer.later, icon: "clock", run: planText });
     return items;
   };
 
@@ -387,7 +389,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
               onClick={(event) => pick("stickers", event.currentTarget)}
             />
           </Show>
-          <Show when={ready()}>
+          <Show when={canPlan()}>
             <IconButton icon="clock" label={composer.later} tip="above" class={styles.clock} onClick={planText} />
           </Show>
           <Show

@@ -5,6 +5,7 @@ import { type Channel, ChannelType, type Message } from "../../../core/api/types
 import { may, mayIn } from "../../../store/guilds/channels.ts";
 import { myId } from "../../../store/users/session.ts";
 import { isEditable } from "../messageMenu.ts";
+import { isGuestPage } from "../../../core/shell/storage.ts";
 
 /** Default messages and replies. */
 const WRITTEN_TYPES = [0, 19];
@@ -16,7 +17,7 @@ export function isAvailable(command: BuiltinCommand, channel: Channel): boolean 
   if (command === "kick") return mayIn(channel.guild_id, "KICK_MEMBERS");
   if (command === "timeout") return mayIn(channel.guild_id, "MODERATE_MEMBERS");
   if (command === "purge") return Boolean(channel.guild_id) && may(channel, "MANAGE_MESSAGES");
-  return true;
+  return command !== "reply" || !isGuestPage;
 }
 
 export function lastEditable(messages: Message[]): Message | undefined {

@@ -21,12 +21,18 @@ import { canPopOut } from "./popOut.ts";
 import styles from "./Room.module.css";
 import { LimitNotice, PausedNotice, StreamDetails, summarize } from "./StreamDetails.tsx";
 import { isUnwatched, type Tile as OneTile } from "./tiles.ts";
+import { guests } from "../../../i18n/guests.ts";
+import { users } from "../../../store/users/users.ts";
+import { profile } from "../../../i18n/profile.ts";
+import { GuestTag } from "../../users/GuestTag.tsx";
+import { guestRemoval } from "../guestRemoval.ts";
 
 const text = words.tile;
 
 export function Tile(props: { tile: OneTile; home: Id; guildId?: Id; focused: boolean; small: boolean }): JSX.Element {
   const mine = () => props.tile.userId === myId();
   const name = () => nameIn(props.guildId, props.tile.userId);
+  const isGuest = () => users[props.tile.userId]?.guest;
   const voice = () => voiceOf(props.home, props.tile.userId);
   const media = () => props.tile.media ?? (props.tile.ssrc === undefined ? null : (room.pictures[props.tile.ssrc] ?? null));
   const waits = () => isUnwatched(props.tile, watched());
@@ -48,7 +54,7 @@ export function Tile(props: { tile: OneTile; home: Id; guildId?: Id; focused: bo
     const what =
       props.tile.kind === "screen"
         ? text.screen({ name: name() })
-        : `${mine() ? text.you({ name: name() }) : name()}${state ? voiceWords(state) : ""}`;
+        : `${mine() ? text.you({ name: name() }) : name()}${isGuest() ? `, ${profile.guest}` : ""}${state ? voiceWords(state) : ""}`;
     return props.focused ? text.shrink({ what }) : text.enlarge({ what });
   };
   return (
@@ -116,11 +122,15 @@ export function Tile(props: { tile: OneTile; home: Id; guildId?: Id; focused: bo
               ? text.you({ name: name() })
               : name()}
         </span>
+        {isGuest() && <GuestTag />}
         {/* A screen has its statistics under "Stream details". */}
         <Show when={props.tile.kind === "video" && !props.small && !details()?.paused && details()?.stats}>
           {(stats) => <span class={`cut ${styles.figures}`}>{summarize(stats())}</span>}
         </Show>
       </span>
+      <Show when={props.tile.kind !== "screen" && !props.small && guestRemoval(props.guildId, props.tile.userId)}>
+        {(remove) => <IconButton icon="logout" class={styles.remove} label={guests.removeNamed({ name: name() })} tip="above" onClick={() => remove()()} />}
+      </Show>
       <Show when={watchers().length && !props.small}>
         <button
           type="button"
