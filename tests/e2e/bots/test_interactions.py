@@ -56,7 +56,8 @@ async def test_a_member_sees_what_became_of_a_command(
 
 async def roll(page: Page) -> None:
     await page.locator("[data-composer]").fill("/roll")
-    await page.get_by_role("option").click()
+    await expect(page.get_by_role("option")).to_have_count(2)  # Hearth has a /roll too.
+    await page.get_by_role("option", name="Roll a die").click()
     await page.get_by_label("sides").fill("6")
     await page.keyboard.press("Enter")
 
