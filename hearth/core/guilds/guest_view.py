@@ -1,6 +1,6 @@
 """The part of a guild that a guest sees: one voice channel, its call, and its newest messages.
 
-Objects are rebuilt from the fields that a guest needs, so a new field stays hidden from them.
+The guild, channel and members are rebuilt from what a guest needs, so a new field stays hidden.
 """
 
 from msgspec.structs import replace
