@@ -54,7 +54,7 @@ DECISIONS = {
     "The erasure of an account, a bot or an imported author is final.": """
         delete_my_account delete_user purge_user erase_user delete_application delete_messages_of
         delete_guild_messages_of delete_hidden_messages delete_orphaned_messages account-purges
-        sweep_authors withdraw_author withdraw_claimed purge_page
+        sweep_authors withdraw_author withdraw_claimed purge_page erase_guest
     """,
     "An operator removes what must not be stored, or undoes an import after a preview.": """
         delete_message_as_operator delete_damaged_message delete_emoji delete_sticker
@@ -70,7 +70,7 @@ DECISIONS = {
         remove_review_item remove_user_item remove_grant remove_ways_in remove_operator
         remove_invite_target_user bulk_remove_invite_target_users delete_relationship
         revoke_planted_invite revoke_planted_webhook revoke_application_url revoke_hidden_access
-        delete_page_version
+        delete_page_version remove_guest
     """,
     "It changes a setting, a mark or a membership, and no message or file goes with it.": """
         delete_pin deprecated_delete_pin delete_user_message_reaction delete_all_message_reactions
@@ -82,7 +82,7 @@ DECISIONS = {
     """,
     "It destroys nothing that anybody has made.": """
         discard_empty_thread clear_leader_search delete_alert list_deleted_guilds record_deletion
-        find_deletion_obstacles preview_import_undo
+        find_deletion_obstacles preview_import_undo withdraw_knock
     """,
 }
 

@@ -20,6 +20,7 @@ from tests.support.actions.accounts import PASSWORD, call_with_token, field_erro
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
 from tests.support.actions.automod import NAMES, rule
 from tests.support.actions.crashes import KillSwitch, restart
+from tests.support.actions.ownership import proof
 from tests.support.actions.voice_states import WHERE, channel, grant, send_voice_state
 
 KEY = "k" * 22
@@ -134,6 +135,7 @@ async def test_a_link_needs_its_permission_and_a_plain_voice_channel(
     app: AppHarness, call: Call
 ) -> None:
     link = {"flags": 1}
+    configure(app, scale=10)
     await app.expect_error(errors.MISSING_PERMISSIONS, LINK, BOB, link, channel_id=call.id)
     for fields in {"type": 0}, {"type": 13}, {"nsfw": True}, {"creates_rooms": True}:
         other = await channel(app, **fields)
@@ -421,7 +423,7 @@ async def test_a_visit_ends_with_its_place(app: AppHarness, call: Call, cause: s
         case "channel":
             await app.call("delete_channel", ANN, channel_id=call.id)
         case "guild":
-            await app.call("delete_guild", ANN, **WHERE)
+            await app.call("delete_guild", ANN, await proof(app.leader), **WHERE)
         case "switch":
             configure(app, guest_links=False)
         case _:

@@ -33,7 +33,8 @@ LINEAR = {
     "It compares who can read two channels, for each set of roles.": "move_messages",
     "It compares names. An index of them would cost every community memory.": """
         search_guild_members no match, request_guild_members no match, look_up_search_users,
-        find_accounts no match, search_my_guilds_members no match, search_my_guilds_members query
+        find_accounts no match, search_my_guilds_members no match, search_my_guilds_members query,
+        knock
     """,
     "It lists the threads that the caller can see, which the search index doesn't know.": """
         guild_search, global_search, search_archive
@@ -56,7 +57,7 @@ LINEAR = {
 SCANNED_TABLES = {
     "It has a row for each piece of unfinished work.": """
         author_sweeps, ban_sweeps, cursors, deleted_channels, guild_exports, harvests, imports,
-        kept_restrictions, objections, open_polls, outbox, owner_actions
+        guest_visits, kept_restrictions, objections, open_polls, outbox, owner_actions
     """,
     "It has few rows.": """
         alerts, applications, links, origins, retention_rules, signing_keys, state
@@ -103,6 +104,9 @@ UNMEASURED = {
     """,
     "It needs a restored backup.": "lift_guild_restriction, store_kept_restrictions",
     "It wraps an operation that is measured.": "call_in_console, export_guild_for_download",
+    "It needs a visitor who is waiting or has been let in. `knock` measures their request.": """
+        admit_guest, deny_knock, drop_knock, erase_guest, remove_guest, renew_knock, stay_as_member
+    """,
     "It keeps the state of a call in memory, by its ID.": """
         adopt_voice, close_abandoned_stage,
         end_blocked_call, end_call, end_ringing, enter_voice, find_voice_node,

@@ -49,6 +49,8 @@ NOT_SWEPT = {
     ),
     r"subscribe_guilds body.focus\S*": "The gateway applies it, and has its own leak test.",
     r"create_channel_invite body.target_user_id": "A valid request needs a running stream.",
+    r"(withdraw_)?knock path.code": "It is the credential, and identifies its channel.",
+    r"(admit_guest|deny_knock|remove_guest) \S+": "It needs a visitor. `test_knocks.py` tries it.",
     r"create_gif_upload path.channel_id": "A valid request needs a GIF provider.",
 }
 """Fields that aren't replaced."""

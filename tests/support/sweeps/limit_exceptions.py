@@ -20,6 +20,7 @@ UNTRIED = {
     r"(moderation|messages).moves.*": "`test_move_rules.py` tries it, with its refusal.",
     r".* MAX_POLL_AUDIENCE": "It rejects nothing. `test_polls.py` reaches it.",
     r"threads.contact .*": "`test_contact.py` tries it, with its refusal.",
+    r"users.guests.knocks .*": "`test_knocks.py` tries it, with its refusal.",
     r"voice.voice_rooms .*": "`test_voice_rooms.py` tries it, with its refusal.",
     r".* MAX_CALENDAR_EVENTS": "It shortens a list. `test_calendars.py` reaches it.",
     r"community.greetings .* MAX_NAMED_MEMBERS": "It shortens a list, and rejects nothing.",

@@ -344,6 +344,9 @@ RECIPES |= {
     "role": result("create_guild_role", NAMED, by="owner"),
     "overwrite": after("role", "set_channel_permission_overwrite"),
     "invite": result("create_channel_invite", {"unique": True}, by="owner"),
+    "guest_link": result(
+        "create_channel_invite", {"flags": 1}, pick="code", by="owner", channel_id="{voice}"
+    ),
     "targeted_invite": result(
         "create_channel_invite", {"target_users_file": "{owner}"}, by="owner"
     ),

@@ -287,6 +287,7 @@ add("(get|update|delete)_guild_scheduled_event", guild_scheduled_event_id="{exte
 add("delete_calendar_address", given="calendar")
 add("update_voice_channel_status", channel_id="{voice}")
 add("update_temporary_channel", {"locked": True}, channel_id="{voice_room}")
+add("(withdraw_)?knock", code="{guest_link}")
 add("get_self_voice_state", given="connected")
 add("update_self_voice_state", {"channel_id": "{stage}"}, given="on_stage")
 add("get_voice_state", user_id="{listener}")
