@@ -519,6 +519,8 @@ class Hub:
                         pending.revoked = True
                 for session in self.by_user.get(entity.user_id, ()):
                     if session.token == entity.hash:
+                        if session.is_guest:  # GUILD_DELETE tells them why their visit is over.
+                            self.pump.write_now(session)
                         self._revoke(session)
 
     # New members
