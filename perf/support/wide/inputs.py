@@ -1,5 +1,6 @@
 """Requests whose lists, texts and files grow with the size. Most large ones are at their limit."""
 
+import json
 from typing import Any
 
 from perf.support.wide import files
@@ -80,6 +81,7 @@ PUSH = {
     "commits": [Many(1000, build=lambda n: {"id": n.zfill(40), "message": "Fix the kiln"})],
 }
 FILE_URL = "http://localhost/cdn/attachments/{channel}/{attachment}/a.png"
+TUPPERS = [{"id": n, "name": f"Tupper {n}", "brackets": [f"{n}:", ""]} for n in range(1, 1001)]
 FILTERS = {"content": "", "author_id": _members(100), "channel_id": _channels(300)}
 
 add("create_message|update_message with a long text", {"content": Text(4000)})
@@ -88,6 +90,8 @@ add("update_message of a long page", PAGE_EDIT | {"content": Text(4000)}, messag
 add("list_page_versions of a full history", message_id="{long_page}")
 add("list_pages of many", given="many_pages")
 add("schedule_message with a long text", LATER | {"content": Text(4000)})
+add("create_message as a character", {"content": "Well met", "character_id": "{character}"})
+add("import_characters of a large system", {"file": json.dumps({"tuppers": TUPPERS})})
 add("create_message with embeds and mentions", RICH, by="bot")
 add("execute_webhook with embeds and mentions", RICH)
 add("create_thread with a long text", {"message": {"content": Text(4000)}}, channel_id="{forum}")

@@ -84,6 +84,7 @@ UNMEASURED = {
     "It needs a website with a feed.": """
         pause_feed_host, post_feed_entry, set_feed_avatar, take_feed_turn
     """,
+    "It needs a website with an image.": "download_character_avatar",
     "It needs a GIF provider.": "create_gif_upload, search_gifs",
     "It needs the listeners or tasks of a running server.": """
         change_server_settings, check_voice, create_backup, create_backup_key, get_bot_gateway,

@@ -19,6 +19,10 @@ UNTRIED = {
     r".* MAX_RESTORATION_COUNT": "It rejects nothing. `test_notices.py` reaches it.",
     r"(moderation|messages).moves.*": "`test_move_rules.py` tries it, with its refusal.",
     r".* MAX_POLL_AUDIENCE": "It rejects nothing. `test_polls.py` reaches it.",
+    r"users.characters \w+ MAX_(ASSET|ICON|CHARACTER_FILE)_BYTES": (
+        "The decoder, the download or the image worker applies it. See `test_characters.py`."
+    ),
+    r"imports.convert_messages _build_character .*": "It shortens an imported name.",
     r"threads.contact .*": "`test_contact.py` tries it, with its refusal.",
     r"users.guests.knocks .*": "`test_knocks.py` tries it, with its refusal.",
     r"voice.voice_rooms .*": "`test_voice_rooms.py` tries it, with its refusal.",

@@ -263,6 +263,7 @@ LIMITS = [
         R("add_my_message_reaction"),
         [R("add_my_message_reaction", emoji_name="🔥")],
     ),
+    twice("users.characters create_character MAX_CHARACTERS", R("create_character")),
     twice(
         "messages.scheduled schedule_message MAX_SCHEDULED_MESSAGES", R("schedule_message", LATER)
     ),
