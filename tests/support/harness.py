@@ -229,7 +229,8 @@ class ApiResponse:
     def __init__(self, status: int, headers: Any, text: str) -> None:
         self.status = status
         self.headers = headers
-        plain = headers.get("Content-Type", "").startswith(("text/plain", "text/csv", "image/"))
+        plain_types = "text/plain", "text/csv", "text/calendar", "image/"
+        plain = headers.get("Content-Type", "").startswith(plain_types)
         self.body: Any = (text if plain else json.loads(text)) if text else None
 
     @property

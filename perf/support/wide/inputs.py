@@ -144,6 +144,7 @@ add("view_guild_as many roles", query={"role_id": _roles()})
 add("put_guilds_onboarding with many channels", {"default_channel_ids": _channels()})
 for _verb in ("create", "update"):
     add(f"{_verb}_guild_scheduled_event with a long text", IN_VOICE | {"description": Text(1000)})
+add("download_calendar of many events", given="many_events")
 
 # Members
 TARGETED: dict[str, Any] = {"code": "{targeted_invite.code}"}

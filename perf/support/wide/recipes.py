@@ -7,7 +7,7 @@ from hearth.core.messages.pages import MAX_PAGE_VERSIONS
 from perf.support.year_dataset import vocabulary
 from tests.demo.content import TECHNICAL
 from tests.support.growth.recipes import GROWTH_RECIPES
-from tests.support.sweeps.recipes import after, result
+from tests.support.sweeps.recipes import IN_VOICE, after, result
 from tests.support.sweeps.tenant import Tenant
 
 MARKUP = {"content": "\n".join(TECHNICAL)}
@@ -58,7 +58,16 @@ async def many_pages(tenant: Tenant) -> int:
     return await tenant.id("guild")
 
 
+async def many_events(tenant: Tenant) -> int:
+    rule = {"start": "2070-01-01T10:00:00Z", "frequency": 2, "time_zone": "Europe/Berlin"}
+    body = IN_VOICE | {"description": "Bring **snacks**. " * 50, "recurrence_rule": rule}
+    for _ in range(50):
+        await tenant.call("create_guild_scheduled_event", body)
+    return await tenant.id("guild")
+
+
 WIDE_RECIPES = {
+    "many_events": many_events,
     "long_page": long_page,
     "many_pages": many_pages,
     **GROWTH_RECIPES,

@@ -1,10 +1,8 @@
 """Calendar files, and subscriptions at a secret address."""
 
 import pytest
-from msgspec.structs import replace
 
 from hearth.actions.community.scheduled_events import calendars
-from hearth.core.community.scheduled_events.models import Attendance
 from hearth.core.errors import (
     EVENT_FINISHED,
     ROUTE_NOT_FOUND,
@@ -135,14 +133,12 @@ async def test_a_series_follows_its_users_answers(app: AppHarness) -> None:
     await answer(1, 0)
     assert days(await fetch(app, address)) == [0, 2, 3]
     assert days(await app.call("download_scheduled_event", ANN, **at)) == [0, 1, 2, 3]
-
-    event_id = at["guild_scheduled_event_id"]
-    declined = Attendance(event_id=event_id, user_id=BOB, guild_id=GUILD, attends=False)
-    await app.leader.write([declined])
-    assert days(await fetch(app, address)) == []
     assert days(await app.call("download_scheduled_event", BOB, **at)) == [0, 2, 3]
-    date_id = int(dates[2]["event_exception_id"])
-    await app.leader.write([replace(declined, occurrence_id=date_id, attends=True)])
+
+    await app.call("attend_scheduled_event", BOB, {"response": 0}, **at)
+    assert days(await fetch(app, address)) == []
+    assert days(await app.call("download_scheduled_event", BOB, **at)) == [0, 1, 2, 3]
+    await answer(2, 1)
     assert days(await fetch(app, address)) == [2]
     await advance_to(app, 2 * DAY + 2 * HOUR)
     assert days(await fetch(app, address)) == []
@@ -170,3 +166,10 @@ async def test_markdown_and_mentions_become_words(app: AppHarness) -> None:
         "• Map (https://maps.example/p)\n• (spoiler) at 08:00 UTC\n\n"
         f"http://localhost/events/{GUILD}/{at['guild_scheduled_event_id']}"
     )
+
+
+async def test_a_declined_event_is_left_out(app: AppHarness) -> None:
+    at = await plan(app)
+    await app.call("attend_scheduled_event", BOB, {"response": 0}, **at)
+    assert await names(app, await subscribe(app)) == []
+    assert await names(app, await subscribe(app, ANN)) == ["Picnic"]

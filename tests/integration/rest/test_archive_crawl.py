@@ -102,6 +102,8 @@ async def test_a_crawler_finds_everything_until_it_is_withdrawn(forum):
     for number in range(50):
         await forum.call("POST", f"/channels/{forum.post}/messages", content=f"Reply {number}")
     robots = await (await forum.get("/robots.txt")).text()
+    # Google Calendar obeys this file (TracksApp/tracks#1252).
+    assert "Allow: /api/v10/calendars/\nDisallow: /api/" in robots
     (sitemap,) = await forum.xml(robots.split("Sitemap: ")[1].strip(), "loc")
     index, post = await forum.xml(sitemap, "loc")
     assert (await forum.page("/archive/")).values("main//a") == [index.removeprefix(ORIGIN)]

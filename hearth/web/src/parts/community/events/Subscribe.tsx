@@ -22,7 +22,7 @@ export function Subscribe(): JSX.Element {
   const items = (): MenuItem[] => [
     { text: text.open, description: text.openHint, icon: "calendar", run: () => void attempt(openCalendarApp) },
     { text: text.copy, description: text.copyHint, icon: "copy", run: () => void attempt(() => copy(loadCalendarAddress())) },
-    { text: text.reset, icon: "back", bad: true, apart: true, run: askToReset },
+    { text: text.reset, icon: "key", bad: true, apart: true, run: askToReset },
   ];
   return (
     <>
