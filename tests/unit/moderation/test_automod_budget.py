@@ -12,7 +12,7 @@ from hearth.core.moderation.automod.budget import (
     Budget,
     BudgetExceededError,
 )
-from hearth.core.moderation.automod.keywords import KEYWORD_BYTES_PER_SET, KeywordMatcher
+from hearth.core.moderation.automod.keywords import KEYWORD_BATCH_BYTES, KeywordMatcher
 from hearth.core.moderation.automod.models import AutomodRule
 from hearth.core.moderation.automod.patterns import count_positions
 from hearth.core.moderation.automod.submission import Submission
@@ -108,4 +108,4 @@ def test_long_keywords_are_compiled_in_several_sets_and_all_match():
         assert matcher.find(Submission.from_texts(f"say {keyword}")).keyword == keyword
     budget = Budget(1000)
     assert matcher.find(Submission.from_texts("x" * 100), budget) is None
-    assert 1000 - budget.steps == 100 * (60_000 // KEYWORD_BYTES_PER_SET + 1)  # A pass for each.
+    assert 1000 - budget.steps == 100 * (60_000 // KEYWORD_BATCH_BYTES + 1)  # A pass for each.

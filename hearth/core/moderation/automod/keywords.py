@@ -40,7 +40,7 @@ from hearth.core.moderation.automod.word_boundaries import is_word_boundary, is_
 MAX_ALLOWED_MATCHES = 50
 """How many matches per pattern and text the allow list can excuse. Each costs a search."""
 
-KEYWORD_BYTES_PER_SET = 20_000
+KEYWORD_BATCH_BYTES = 20_000
 """RE2 holds the GIL while it compiles a set, so a rule with long keywords gets several."""
 
 _MARKUP = re.compile(r"[*_~|`<>\[\]\\#@]")
@@ -129,9 +129,9 @@ def _compile_keywords(keywords: Iterable[_Keyword]) -> list[tuple[Any, list[_Key
     total_bytes = 0
     for keyword in keywords:
         total_bytes += len(keyword.letters.encode())
-        groups.setdefault(total_bytes // KEYWORD_BYTES_PER_SET, []).append(keyword)
+        groups.setdefault(total_bytes // KEYWORD_BATCH_BYTES, []).append(keyword)
     # RE2 needs memory for the program and for some DFA states.
-    max_bytes = MAX_PATTERN_MEMORY_BYTES + 200 * min(total_bytes, KEYWORD_BYTES_PER_SET)
+    max_bytes = MAX_PATTERN_MEMORY_BYTES + 200 * min(total_bytes, KEYWORD_BATCH_BYTES)
     options = re2_options(max_bytes, literal=True)
     return [
         (_compile_set([keyword.letters for keyword in group], options), group)
