@@ -25,7 +25,8 @@ POLL_INTERVAL_S = 5.0
 async def end_guest_visits(runtime: Runtime) -> float | None:
     """End the knocks and visits that are due. Return when to look again, if any exist."""
     _expire_knocks(runtime)
-    visits = await runtime.metadata.list_guest_visits(runtime.jobs.partitions)
+    visits = await runtime.metadata.list_guest_visits()
+    visits = [visit for visit in visits if runtime.jobs.covers(visit.guild_id)]
     # A leader that is new to a guest gives them, and their hosts, time to reconnect.
     seen_at, now = runtime.voice.guests_seen_at, runtime.clock.now()
     runtime.voice.guests_seen_at = {v.user_id: seen_at.get(v.user_id, now) for v in visits}

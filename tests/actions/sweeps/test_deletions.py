@@ -82,7 +82,7 @@ DECISIONS = {
     """,
     "It destroys nothing that anybody has made.": """
         discard_empty_thread clear_leader_search delete_alert list_deleted_guilds record_deletion
-        find_deletion_obstacles preview_import_undo withdraw_knock
+        find_deletion_obstacles preview_import_undo withdraw_knock deny_knock
     """,
 }
 

@@ -16,7 +16,7 @@ WITHOUT_POLICY = {
         delete_application delete_guild_by_post delete_my_account disable_my_account logout
         logout_auth_sessions poll_expire register_device revoke_oauth2_token ring_call
         set_guild_mfa_level stop_ringing trigger_typing_indicator approve_login_code
-        claim_login_code remove_review_item check_feed
+        claim_login_code remove_review_item check_feed withdraw_knock
         restore_my_former_guild erase_my_former_guild import_characters
     """,
     "nobody else sees its result, which expires unless it is used": """
@@ -28,7 +28,7 @@ WITHOUT_POLICY = {
         create_interaction_response create_oauth2_token create_passkey disable_totp enable_totp
         link_identity login_with_backup_code login_with_passkey login_with_sso login_with_totp
         pair_voice_remote prove_with_passkey prove_with_sso register register_with_sso
-        register_with_passkey reset_password verify_email secure_my_account
+        register_with_passkey reset_password verify_email secure_my_account stay_as_member
     """,
     "it replaces a secret that nobody has seen if the response was lost": "create_recovery_key",
     "its caller has no account, and the web client never retries it": """

@@ -1,8 +1,7 @@
 """Guests' visits in SQL."""
 
-from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.voice.guests import GuestVisit
-from hearth.store.metadata.base import BaseQueries, in_partitions
+from hearth.store.metadata.base import BaseQueries
 from hearth.store.metadata.tables import Table
 
 GUEST_VISITS = Table(GuestVisit, "guest_visits", ["user_id"])
@@ -24,10 +23,9 @@ class GuestQueries(BaseQueries):
         """Return the visit that a knock has led to."""
         return await self._one(GUEST_VISITS, "knock_id = ?", knock_id)
 
-    async def list_guest_visits(self, partitions: PartitionFilter = None) -> list[GuestVisit]:
-        """Return all visits, except those that a ban keeps."""
-        is_led = in_partitions("guild_id", partitions)
-        return await self._few(GUEST_VISITS, f"WHERE {is_led} AND NOT {_IS_BANNED}")
+    async def list_guest_visits(self) -> list[GuestVisit]:
+        """Return all visits, even to deleted guilds, except those that a ban keeps."""
+        return await self._few(GUEST_VISITS, f"WHERE NOT {_IS_BANNED}")
 
     async def is_address_banned(self, guild_id: int, address: bytes) -> bool:
         """Return whether a user whom a guild has banned has knocked or logged in from there."""
