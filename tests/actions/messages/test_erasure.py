@@ -266,7 +266,7 @@ async def test_a_deleted_account_leaves_no_name_and_a_purge_no_evidence(app: App
     await scene.call("update_my_guild_member", BOB, {"nick": "zqcaught0"}, **GUILD_PARAMS)
     await scene.call("report_member", ANN, {"category": "spam"}, user_id=BOB, **GUILD_PARAMS)
     await scene.call("delete_message", BOB, channel_id=TEXT, message_id=reported)
-    assert (await remains(app)).keys() == PROFILE | {"curse"}
+    assert (await remains(app)).keys() == PROFILE | {"curse", "mira", "tag"}
     entries = await app.leader.metadata.audit_entries(GUILD, 99)
     await operate(app, "delete_user", "bob")
     assert await remains(app) == {"curse": {"log", "reports"}}
