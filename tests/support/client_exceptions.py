@@ -41,7 +41,6 @@ OPERATIONS_LEFT_OUT = {
         get_invite_target_users get_invite_target_users_job_status update_invite_target_users
         add_invite_target_user remove_invite_target_user bulk_add_invite_target_users
         bulk_remove_invite_target_users""",
-    "Attendees are named per series, not per date.": "list_guild_scheduled_event_exception_users",
 }
 
 EQUIVALENTS = {
@@ -148,6 +147,7 @@ FIELDS_LEFT_OUT = {
         "get_user_profile": "with_mutual_guilds with_mutual_friends_count",
         "invite_resolve": "with_expiration target_channel_id target_message_id",
         "list_guild_scheduled_event_users": "with_member",
+        "list_guild_scheduled_event_exception_users": "with_member",
         "prune_guild": "compute_prune_count",
         "list_prunable_members": "order",
         "update_application": "event_webhooks_status",

@@ -30,7 +30,7 @@ async def inspect(page: Page) -> None:
 
 
 async def choose(page: Page, more: str, item: str) -> None:
-    await page.get_by_role("button", name=more).click()
+    await page.get_by_role("button", name=re.compile(f"^More options for .*{more}")).click()
     await page.get_by_role("menuitem", name=item).click()
 
 
@@ -76,13 +76,13 @@ async def test_a_series_is_planned_attended_and_started(
     (event,) = (await clients("ann").get(f"/guilds/{guild}/scheduled-events")).body
     assert event["scheduled_start_time"].startswith("2070-03-30T17:00")
     async with page.expect_download() as saved:
-        await choose(page, "More options for Game night", "Add to calendar")
+        await choose(page, "Game night", "Add to calendar")
     file = await saved.value
     assert file.suggested_filename == "Game night.ics"
     dates_in_file = read_dates((await file.path()).read_bytes().decode(), MID_APRIL_2070_S)
     starts = [f"{datetime.fromtimestamp(start, UTC):%d %H}" for start, _ in dates_in_file]
     assert starts == ["30 17", "07 18", "13 17"]
-    await choose(page, "More options for Game night", "Start now")
+    await choose(page, "Game night", "Start now")
     await expect(events.get_by_role("button", name="Join")).to_be_visible()
 
     await page.goto(f"{server.url}/events/{guild}/{event['id']}")

@@ -907,7 +907,7 @@ REST: dict[str, Row] = {
     ),
     "create_poll_vote": Row(in_channel(204), READ, {"answer_ids": [1]}, a_poll),
     "get_answer_voters": Row(in_channel(200), READ, prepare=a_poll),
-    "list_poll_non_voters": Row(in_channel(200) | {"bot": 20001}, READ, prepare=a_poll),
+    "list_poll_non_voters": Row(in_channel(200), READ, prepare=a_poll),
     "poll_expire": Row(in_channel(50005, 50005) | {"owner": 200}, prepare=a_poll),
     "follow_channel": Row(in_channel(200), P.MANAGE_WEBHOOKS, prepare=news_to_follow),
     "list_channel_followers": Row(in_channel(200), P.MANAGE_WEBHOOKS, prepare=a_follower),
