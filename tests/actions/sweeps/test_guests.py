@@ -69,6 +69,7 @@ async def test_all_other_operations_are_refused_before_they_begin(app: AppHarnes
     await app.assert_unchanged(before, "call")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("subject", sorted(BY_SUBJECT))
 async def test_no_operation_of_others_shows_a_guest_a_mark(tenant: Tenant, subject: str) -> None:
     app, hub, leaks = tenant.app, open_hub(tenant.app), list[str]()
@@ -84,12 +85,13 @@ async def test_no_operation_of_others_shows_a_guest_a_mark(tenant: Tenant, subje
         guest = Listener(hub, guest_id, is_guest=True)
         events = [("GUILD_UPDATE", await guest.join(guild_id))]  # It stands for READY.
         with suppress(ApiError):
-            await home.send(request)
+            await home.send(request, gateway_url="")
             accepted += 1
         await settle(app)
         visible_ids = {str(guild_id), channel["id"], str(guest_id)}
         for name, data in (*events, *guest.take()):
-            marks = {*re.findall(r"\d{15,}", str(data))} - visible_ids
+            # The tenant's names contain a number too, and the guest may see the guild's.
+            marks = {*re.findall(r"\b\d{15,}", str(data))} - visible_ids
             if marks or name not in known_events:
                 leaks.append(f"{request.name}: {name} {data}")
         hub.end(guest.session)
