@@ -48,6 +48,8 @@ export const messages = texts("messages", {
   asker: "OP",
   askerTitle: "Original poster",
   imported: "Imported",
+  /** The account comes first, so that cutting a long text can't hide it. */
+  byline: "{name} ({character})",
   app: "APP",
   webhook: "About this webhook",
   edited: "edited",

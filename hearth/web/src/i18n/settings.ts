@@ -27,7 +27,7 @@ export const settings = texts("settings", {
     emoji: "Emoji",
     log: "Request log",
   },
-  tabs: { privacy: "Privacy", cases: "Reports and bans", profile: "Profiles", account: "Account", security: "Security", sessions: "Devices", authorized: "Authorized apps", appearance: "Appearance", notifications: "Notifications", keys: "Keybinds", voice: "Voice and video", applications: "Applications" },
+  tabs: { privacy: "Privacy", cases: "Reports and bans", profile: "Profiles", characters: "Characters", account: "Account", security: "Security", sessions: "Devices", authorized: "Authorized apps", appearance: "Appearance", notifications: "Notifications", keys: "Keybinds", voice: "Voice and video", applications: "Applications" },
   moderation: "Moderation",
   communityGroups: { people: "People", expressions: "Emoji and sounds", advanced: "Advanced", integrations: "Integrations", sharing: "Sharing", data: "Data and ownership" },
   communityTabs: {

@@ -3,6 +3,8 @@ import { createRoot } from "solid-js";
 import { watchDeletion } from "../../src/store/messages/deletions.ts";
 import { expect } from "vitest";
 import { MessageFlag } from "../../src/core/api/types.ts";
+import { characters } from "../../src/store/messages/characters.ts";
+import { isListCurrent, noteLoaded } from "../../src/store/messages/characterUpdates.ts";
 import { libraryVersion } from "../../src/store/messages/gifs/library.ts";
 import { messages, stretches, view } from "../../src/store/messages/messages.ts";
 import { enqueue, outgoingIn } from "../../src/store/messages/outbox.ts";
@@ -221,6 +223,20 @@ export const messageRows: Table = {
     MESSAGE_UPDATE: changesSaved(message(M2, { content: "edited" }), ["a", "edited"]),
     MESSAGE_DELETE: changesSaved({ channel_id: TEXT, id: M1 }, [null, "b"]),
     MESSAGE_DELETE_BULK: changesSaved({ channel_id: TEXT, ids: [M3, M2] }, ["a", null]),
+  },
+  "store/messages/characterUpdates.ts": {
+    READY({ sets }) {
+      noteLoaded([]);
+      sets(ready(), isListCurrent, false);
+    },
+    USER_CHARACTERS_UPDATE({ sets }) {
+      const character = (id: string, name: string) => ({ id, name, avatar: null, tags: [] });
+      const names = () => characters().map(({ name }) => name);
+      noteLoaded([character("1", "Kira"), character("2", "Moss")]);
+      sets({ id: "2", character: character("2", "Fern") }, names, ["Kira", "Fern"]);
+      sets({ id: "1", character: null }, names, ["Fern"]);
+      sets({ id: null, character: null }, isListCurrent, false);
+    },
   },
   "store/messages/scheduled.ts": {
     READY: changesSchedule(ready(), undefined),

@@ -31,6 +31,7 @@ USUAL = {
     "reactors": 20,
     "scheduled": 5,
     "pages": 5,
+    "characters": 20,
 }
 """How many of each thing there are at the usual size. Each mention is also pinned and saved."""
 
@@ -113,6 +114,8 @@ class Filler:
         for name, member in zip(self.names("roles"), self.members, strict=False):
             role = await self.create(f"{self.guild}/roles", {"name": name})
             await self.call("PUT", f"{self.guild}/members/{member.id}/roles/{role}")
+        for name in self.names("characters"):
+            await self.create("/users/@me/characters", {"name": name, "tags": [{"prefix": name}]})
         for name in self.names("emoji"):
             await self.create(f"{self.guild}/emojis", {"name": name, "image": data_uri(still())})
         for _ in self.names("invites"):

@@ -66,6 +66,7 @@ SCREENS: dict[str, tuple[Step, ...]] = {
     "popup suggested channels": (CHANNEL, write("#c")),
     "popup suggested emoji": (CHANNEL, write(":em")),
     "popup canned replies": (CHANNEL, write("/reply ")),
+    "popup characters": (CHANNEL, click("Choose a character")),
     "popup message menu": MESSAGE_MENU,
     "popup member menu": MEMBER_MENU,
     "popup member roles": (*MEMBER_MENU, click("Roles")),

@@ -11,6 +11,7 @@ import { learn } from "../../store/users/users.ts";
 import { inTurn } from "../shell/inTurn.ts";
 import { postMessage } from "./post.ts";
 import { requestDurably } from "./unfinished.ts";
+import { speechIn } from "../../store/messages/characters.ts";
 
 export interface PollForm {
   question: string;
@@ -36,7 +37,8 @@ export async function createPoll(channelId: Id, form: PollForm, consent: boolean
   if (labels.size < given.length) throw new Error(polls.form.duplicate);
   const answers = given.map((poll_media) => ({ poll_media }));
   const poll = { question: { text: form.question }, answers, duration: form.hours, allow_multiselect: form.multiple };
-  apply("MESSAGE_CREATE", await postMessage(channelId, { poll, archive_consent: consent }));
+  const character_id = speechIn(channelId).character?.id;
+  apply("MESSAGE_CREATE", await postMessage(channelId, { poll, character_id, archive_consent: consent }));
 }
 
 /** Replace the person's votes. They show at once, and are undone if the server refuses. */

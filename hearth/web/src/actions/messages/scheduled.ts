@@ -1,7 +1,7 @@
 // Messages that the server sends later: schedule, change, send now, delete.
 import { createEffect, createRoot } from "solid-js";
 import { refusalOf, request } from "../../api/client.ts";
-import type { Id, StickerItem } from "../../core/api/types.ts";
+import type { Character, Id, StickerItem } from "../../core/api/types.ts";
 import { deviceNow } from "../../core/time/serverClock.ts";
 import { composer } from "../../i18n/composer.ts";
 import { channels } from "../../store/guilds/channels.ts";
@@ -41,6 +41,7 @@ export interface Planned {
   /** Whether a reply mentions the author of the first message. */
   ping?: boolean;
   stickers?: StickerItem[];
+  character?: Character;
   /** Whether the files in the channel's composer go with it. */
   attached?: boolean;
 }
@@ -58,6 +59,7 @@ export async function schedule(planned: Planned, atMs: number, givenUp?: AbortSi
     reply_to: replyTo ?? null,
     ping: ping ?? true,
     attachments: attachmentsOf(files.map(sent)),
+    character_id: planned.character?.id,
     sticker_ids: stickers?.map((one) => one.id),
   };
   // A retry can have another time, such as "in an hour".

@@ -50,6 +50,7 @@ import type { Recorded } from "./media/recording.ts";
 import { addFile, cancelUpload, startUpload } from "./media/uploads.ts";
 import { keepsOrder, nextToSend } from "./order.ts";
 import { sawNotice } from "../../store/community/notice.ts";
+import { noteCharacterUse, restoreSpeaker } from "../../store/messages/characters.ts";
 
 const FIRST_WAIT_MS = 300;
 const LONGEST_WAIT_MS = 4000;
@@ -76,7 +77,9 @@ const reuploaded = new Set<string>();
 let wake: (() => void)[] = [];
 
 /** The parts of a message that a person chooses. */
-export type Written = Partial<Pick<Outgoing, "content" | "files" | "stickers" | "replyTo" | "ping" | "silent" | "consent">> & {
+export type Written = Partial<
+  Pick<Outgoing, "content" | "files" | "stickers" | "replyTo" | "ping" | "silent" | "consent" | "character">
+> & {
   recording?: Recorded;
 };
 
@@ -107,6 +110,7 @@ export function send(channelId: Id, { recording, ...written }: Written, attached
     uploading: files.length > 0 || Boolean(recording) || undefined,
     inOrder: inOrder || undefined,
   });
+  if (written.character) noteCharacterUse(channelId);
   if (recording)
     addFile(channelId, recording.file, { nonce, consent, spoken: { seconds: recording.seconds, waveform: recording.waveform } });
   // In one step: the message must not leave with the first file alone.
@@ -163,6 +167,7 @@ export function takeBack(nonce: string): void {
   const channelId = message.channel_id;
   const text = message.silent ? `@silent ${message.content}` : message.content;
   returnToDraft(channelId, text, message.consent);
+  restoreSpeaker(channelId, message.character);
   const repliedTo = messages[message.replyTo ?? ""];
   if (repliedTo) setReplyingTo(channelId, repliedTo, message.ping);
   if (!local.length) {
@@ -354,6 +359,7 @@ function form(one: Outgoing): Record<string, unknown> {
   // The queue keeps the command as it was typed, so a refused roll returns to the composer unchanged.
   const dice = rollIn(one.content);
   if (dice) Object.assign(body, { content: dice, roll: true });
+  if (one.character) body.character_id = one.character.id;
   if (one.stickers) body.sticker_ids = one.stickers.map((each) => each.id);
   if (one.files?.length) {
     body.attachments = attachmentsOf(one.files);

@@ -4,7 +4,7 @@ import { request } from "../../api/client.ts";
 import type { MessageIntent } from "../../core/messages/editor/shorthand.ts";
 import type { PostStatus } from "../../core/threads/answers.ts";
 import type { ThreadMember } from "../../core/threads/threads.ts";
-import { type Channel, ChannelType, type Id, type Member, type Message, MessageFlag, type User } from "../../core/api/types.ts";
+import { type Channel, ChannelType, type Id, type Member, type Message, MessageFlag, type User, type Character } from "../../core/api/types.ts";
 import { bridgedChannel, channels, expectThreads, noteThreads } from "../../store/guilds/channels.ts";
 import { noteMember } from "../../store/guilds/guilds.ts";
 import { apply } from "../../store/index.ts";
@@ -37,10 +37,10 @@ export async function startThread(parent: Channel, name: string, invitable?: boo
 }
 
 /** Create a post with the files that were attached in its forum. */
-export async function createPost(forum: Channel, name: string, text: MessageIntent, tags: Id[], consent: boolean): Promise<Channel> {
+export async function createPost(forum: Channel, name: string, text: MessageIntent & { character?: Character }, tags: Id[], consent: boolean): Promise<Channel> {
   const files = uploadsIn(forum.id);
   const content = await resolveNames(text.content, forum.id);
-  const message = { content, flags: text.silent ? MessageFlag.SILENT : 0, attachments: attachmentsOf(files.map(sent)), archive_consent: consent, bridge_consent: Boolean(bridgedChannel(forum)) };
+  const message = { content, character_id: text.character?.id, flags: text.silent ? MessageFlag.SILENT : 0, attachments: attachmentsOf(files.map(sent)), archive_consent: consent, bridge_consent: Boolean(bridgedChannel(forum)) };
   const { message: _, ...made } = await request<Channel & { message: Message }>("POST", `/channels/${forum.id}/threads`, {
     body: { name, message, applied_tags: tags },
     // A wait in slow mode can take hours. The form shows the reason instead.

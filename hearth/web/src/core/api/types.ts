@@ -310,6 +310,18 @@ export interface Embed {
   fields?: { name: string; value: string; inline?: boolean }[];
 }
 
+/** A name and avatar under which a member posts. */
+export interface Character {
+  id: Id;
+  name: string;
+  avatar: string | null;
+}
+
+/** A character as its owner sees it. A tag's two parts stand around a message. */
+export interface OwnCharacter extends Character {
+  tags: { prefix: string; suffix: string }[];
+}
+
 export interface Message {
   id: Id;
   channel_id: Id;
@@ -320,6 +332,8 @@ export interface Message {
   bridge?: string;
   type: number;
   author: User;
+  /** The character that its author posted as, as it was then. */
+  character?: Character;
   content: string;
   timestamp: string;
   edited_timestamp: string | null;

@@ -10,7 +10,6 @@ import { ageGate } from "../../i18n/ageGate.ts";
 import { messages as words } from "../../i18n/messages.ts";
 import { tabs } from "../../i18n/tabs.ts";
 import { channels } from "../../store/guilds/channels.ts";
-import { authorName } from "../../store/guilds/guilds.ts";
 import { draftOf } from "../../store/messages/outbox.ts";
 import { uploadsIn } from "../../store/messages/uploads.ts";
 import { voiceDrafts } from "../../store/messages/voiceDrafts.ts";
@@ -22,6 +21,7 @@ import { Markdown, MessagePreview } from "../messages/markup/Markdown.tsx";
 import { isWrittenByPerson } from "../messages/messageMenu.ts";
 import { systemText } from "../messages/system.ts";
 import styles from "./Home.module.css";
+import { byline } from "../../store/messages/speakers.ts";
 
 const text = tabs.preview;
 const DAY_MS = 86_400_000;
@@ -40,10 +40,10 @@ function describeDraft({ id, guild_id: guildId }: Channel): JSX.Element {
 
 function describeMessage(message: Message, channel: Channel): JSX.Element {
   if (isBlocked(message.author.id)) return text.blocked;
-  const name = authorName(channel.guild_id, message.author);
+  const name = byline(channel.guild_id, message);
   if (!isWrittenByPerson(message)) return systemText(message, name, channel);
   const line = <MessagePreview message={message} guildId={channel.guild_id} />;
-  if (message.author.id === myId()) return text.own({ text: line });
+  if (message.author.id === myId() && !message.character) return text.own({ text: line });
   return channel.type === ChannelType.DM ? line : text.named({ name: <bdi>{name}</bdi>, text: line });
 }
 

@@ -8,7 +8,7 @@ import { Refusal } from "../../core/api/refusal.ts";
 import { type Channel, type Id, type Invite, isGuestLink, type Message } from "../../core/api/types.ts";
 import { cards as words } from "../../i18n/cards.ts";
 import { channelName, channels, isPrivate, isVoice } from "../../store/guilds/channels.ts";
-import { authorName, guilds } from "../../store/guilds/guilds.ts";
+import { guilds } from "../../store/guilds/guilds.ts";
 import { messages } from "../../store/messages/messages.ts";
 import { session } from "../../store/users/session.ts";
 import { Avatar } from "../../ui/Avatar.tsx";
@@ -24,6 +24,7 @@ import { plainText } from "./markup/plainText.ts";
 import { isAgeGated } from "../../store/moderation/ageGate.ts";
 import { createBackgroundResource } from "../../ui/loading/resource.ts";
 import { offlineNote } from "../shell/offlineNote.ts";
+import { speakerName } from "../../store/messages/speakers.ts";
 
 export default function Cards(props: { links: (LinkedInvite | LinkedPlace)[] }): JSX.Element {
   return (
@@ -183,10 +184,10 @@ function MessageCard(props: { channel: Channel; id: Id }): JSX.Element {
     <Switch fallback={<Card busy face={<Sign name="chat" />} title={nameOf(props.channel)} />}>
       <Match when={message()}>
         {(found) => {
-          const name = () => authorName(props.channel.guild_id, found().author);
+          const name = () => speakerName(props.channel.guild_id, found());
           return (
             <Card
-              face={<AuthorFace author={found().author} guildId={props.channel.guild_id} size={44} />}
+              face={<AuthorFace message={found()} guildId={props.channel.guild_id} size={44} />}
               title={
                 <>
                   <bdi>{name()}</bdi> <AppMark message={found()} /> <span class={styles.where}>{nameOf(props.channel)}</span>

@@ -21,7 +21,7 @@ import { longPress } from "../../ui/press.ts";
 import { reachedByKey } from "../../ui/reached.ts";
 import { Used } from "../bots/answers/Marks.tsx";
 import { openDialog } from "../shell/dialogs.ts";
-import { AuthorFace, originOf } from "../users/Face.tsx";
+import { AccountMark, AuthorFace, originOf } from "../users/Face.tsx";
 import { AnswerMark } from "./answers/AnswerMark.tsx";
 import styles from "./Message.module.css";
 import { MessageBody } from "./MessageBody.tsx";
@@ -36,6 +36,7 @@ import { leave, menuIsAt, reach } from "./toolbar.ts";
 import ContextMenu from "./ContextMenu.tsx";
 import { users } from "../../store/users/users.ts";
 import { GuestTag } from "../users/GuestTag.tsx";
+import { characterOf, speakerName } from "../../store/messages/speakers.ts";
 
 const SelectBox = lazy(() => import("./selection/SelectBox.tsx"));
 
@@ -74,7 +75,7 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
   const guildId = untrack(() => props.channel.guild_id);
   const author = () => message().author;
   // Webhooks and people who left are not known by their ID.
-  const name = () => authorName(guildId, author());
+  const name = () => speakerName(guildId, message());
   const { written, isReply, isAnswer, ephemeral, bot, userId } = untrack(() => ({
     written: isWrittenByPerson(message()),
     isReply: message().type === 19 && message().message_reference,
@@ -136,7 +137,7 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
   const besideShown = (what: string) =>
     what === "face" ? (
       <button type="button" class={styles.face} tabindex="-1" aria-hidden="true" data-user={userId} onClick={profile}>
-        <AuthorFace author={author()} guildId={guildId} />
+        <AuthorFace message={message()} guildId={guildId} />
       </button>
     ) : (
       what && (
@@ -199,6 +200,7 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
         >
           <bdi>{name()}</bdi>
         </button>{" "}
+        {characterOf(message()) && <AccountMark name={authorName(guildId, author())} />}
         {named() && memberRoleIcon(guildId, author().id)}
         {named() && timeoutMark(guildId, author().id)}
         {botMark}

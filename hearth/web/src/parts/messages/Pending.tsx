@@ -15,7 +15,7 @@ import { today } from "../../store/time/clock.ts";
 import { uploadsOf } from "../../store/messages/uploads.ts";
 import { secondsLeft } from "../../ui/countdown.ts";
 import { focusComposer } from "./composer/active.ts";
-import { Face } from "../users/Face.tsx";
+import { AccountMark, CharacterFace, Face } from "../users/Face.tsx";
 import { Markdown } from "./markup/Markdown.tsx";
 import styles from "./Message.module.css";
 import { plainText } from "./markup/plainText.ts";
@@ -67,13 +67,16 @@ export function Pending(props: {
         >
           <Show when={props.head && !compact()} fallback={compact() && <time class={styles.side}>{clockTime(one().at)}</time>}>
             <span class={styles.face}>
-              <Face id={myId()} guildId={guildId()} />
+              <Show when={one().character} fallback={<Face id={myId()} guildId={guildId()} />}>
+                {(character) => <CharacterFace character={character()} />}
+              </Show>
             </span>
           </Show>
           <div class={styles.who} classList={{ unseen: !props.head && !compact() }}>
             <span class={styles.name} data-colour={colourIn(guildId(), myId()) ? "" : undefined} style={{ "--role": colourIn(guildId(), myId()) }}>
-              <bdi>{nameIn(guildId(), myId())}</bdi>
+              <bdi>{one().character?.name ?? nameIn(guildId(), myId())}</bdi>
             </span>
+            {one().character && <AccountMark name={nameIn(guildId(), myId())} />}
             {memberRoleIcon(guildId(), myId())}
             <time class={styles.time}>{stamp(one().at, today())}</time>
           </div>

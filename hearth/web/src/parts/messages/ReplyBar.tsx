@@ -2,13 +2,13 @@
 import { createMemo, type JSX, Show } from "solid-js";
 import { isWebhook, type Message } from "../../core/api/types.ts";
 import { messages as words } from "../../i18n/messages.ts";
-import { authorName } from "../../store/guilds/guilds.ts";
 import { messages } from "../../store/messages/messages.ts";
 import { AppMark, AuthorFace } from "../users/Face.tsx";
 import { MessagePreview } from "./markup/Markdown.tsx";
 import styles from "./Message.module.css";
 import { jumpTo } from "./jump.ts";
 import { watchMoved } from "./moves/follow.ts";
+import { speakerName } from "../../store/messages/speakers.ts";
 
 export function ReplyBar(props: { message: Message; guildId?: string; onJump: (id: string) => void }): JSX.Element {
   const id = () => props.message.message_reference?.message_id ?? "";
@@ -22,11 +22,11 @@ export function ReplyBar(props: { message: Message; guildId?: string; onJump: (i
     <div class={styles.reply}>
       <Show when={original()} fallback={<span class={styles.gone}>{absence()}</span>}>
         {(found) => {
-          const name = () => authorName(props.guildId, found().author);
+          const name = () => speakerName(props.guildId, found());
           return (
             <button type="button" onClick={() => jump(found())}>
               <span class="unseen">{words.replyTo}</span>
-              <AuthorFace author={found().author} guildId={props.guildId} size={18} />
+              <AuthorFace message={found()} guildId={props.guildId} size={18} />
               <bdi class={styles.by} data-user={isWebhook(found().author) ? undefined : found().author.id}>{name()}</bdi>
               <AppMark message={found()} />
               <span class="cut" dir="auto">

@@ -10,6 +10,7 @@ import { isMessageGated } from "../../store/moderation/ageGate.ts";
 import { say } from "../../ui/toast.tsx";
 import { saveFile } from "../shell/saveFile.ts";
 import { plainText, previewSource } from "./markup/plainText.ts";
+import { byline } from "../../store/messages/speakers.ts";
 
 const text = threads.transcript;
 
@@ -51,7 +52,7 @@ export function transcribe(original: Message, guildId: Id | undefined): string {
   const message = (original.type === THREAD_STARTER && original.referenced_message) || original;
   const time = new Date(message.timestamp).toISOString().slice(0, 19).replace("T", " ");
   const lines = contentOf(message, guildId).flatMap((part) => part.split(/\r\n|[\n\v\f\r\u0085\u2028\u2029]/));
-  const author = `${authorName(guildId, message.author)} (${message.author.username})`;
+  const author = `${byline(guildId, message)} (${message.author.username})`;
   return `[${time} UTC] ${author}\n${lines.map((line) => `    ${line}\n`).join("")}\n`;
 }
 

@@ -11,7 +11,6 @@ import { common } from "../../i18n/common.ts";
 import { messages } from "../../i18n/messages.ts";
 import { navigation } from "../../i18n/navigation.ts";
 import { channels } from "../../store/guilds/channels.ts";
-import { authorName } from "../../store/guilds/guilds.ts";
 import { panel, setPanel } from "../../store/shell/place.ts";
 import { isCopy, isMessageGated, sourceGate } from "../../store/moderation/ageGate.ts";
 import { today } from "../../store/time/clock.ts";
@@ -30,6 +29,7 @@ import { CoverStrips } from "./CoverStrips.tsx";
 import styles from "./Panel.module.css";
 import { narrow, touch } from "../../ui/media.ts";
 import { focusConversation } from "./keyboard/focus.ts";
+import { speakerName } from "../../store/messages/speakers.ts";
 
 function close(): void {
   setPanel("none");
@@ -132,7 +132,7 @@ export function MessageCard(
   const shown = () => ({ ...own.message, ...own.message.message_snapshots?.[0]?.message });
   const author = () => own.message.author;
   const guildId = () => channels[own.message.channel_id]?.guild_id;
-  const name = () => authorName(guildId(), author());
+  const name = () => speakerName(guildId(), own.message);
   const [isRevealed, setRevealed] = createSignal(false);
   const isHidden = () => isBlocked(author().id) && !isRevealed();
   const isGated = () => (own.inClosedDm ? sourceGate : isMessageGated)(own.message);
@@ -146,7 +146,7 @@ export function MessageCard(
         <p class="soft small cut">{own.where}</p>
       </Show>
       <p class={styles.who} data-user={isWebhook(author()) ? undefined : author().id}>
-        <AuthorFace author={author()} guildId={guildId()} size={24} />
+        <AuthorFace message={own.message} guildId={guildId()} size={24} />
         <b class="cut">{name()}</b>
         <AppMark message={own.message} />
         <time class="soft small">{stamp(sentMs(own.message), today())}</time>

@@ -33,6 +33,7 @@ export const USER_PAGES: PageGroup[] = [
     navigation.groups.user,
     [
       userPage("profile", "pencil"),
+      userPage("characters", "people"),
       userPage("account", "user"),
       userPage("privacy", "lock"),
       userPage("security", "key"),

@@ -5,7 +5,6 @@ import type { Channel, Message } from "../../core/api/types.ts";
 import { dialogs } from "../../i18n/dialogs.ts";
 import { threads as text } from "../../i18n/threads.ts";
 import { may } from "../../store/guilds/channels.ts";
-import { authorName } from "../../store/guilds/guilds.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
 import { Switch, TextField } from "../../ui/Field.tsx";
@@ -13,6 +12,7 @@ import { sending } from "../../ui/sending.ts";
 import { firstLine } from "../messages/markup/plainText.ts";
 import { openThread } from "./navigation.ts";
 import { mayStartPrivate } from "./rights.ts";
+import { byline } from "../../store/messages/speakers.ts";
 
 /** Maximum characters of a message that are proposed as the name. */
 const PROPOSED = 60;
@@ -33,7 +33,7 @@ export function NewThread(props: { channel: Channel; message?: Message; onClose:
   return (
     <Dialog
       title={text.new}
-      intro={message && text.from({ name: authorName(channel.guild_id, message.author), text: line })}
+      intro={message && text.from({ name: byline(channel.guild_id, message), text: line })}
       onClose={props.onClose}
       onSubmit={() => void send()}
       cancel

@@ -5,7 +5,6 @@ import { isArchived } from "../../core/threads/threads.ts";
 import { type Channel, isWebhook, type Message, MessageType } from "../../core/api/types.ts";
 import { threads as text } from "../../i18n/threads.ts";
 import { channelName, channels, signedName } from "../../store/guilds/channels.ts";
-import { authorName } from "../../store/guilds/guilds.ts";
 import { place } from "../../store/shell/place.ts";
 import { isUnread, mentionsIn } from "../../store/notifications/reads.ts";
 import { isBlocked } from "../../store/users/relationships.ts";
@@ -23,6 +22,7 @@ import { isLocked, parentOf, pathOf } from "./rights.ts";
 import styles from "./threads.module.css";
 import { previewSource } from "../messages/markup/plainText.ts";
 import { isCopy, isMessageGated } from "../../store/moderation/ageGate.ts";
+import { speakerName } from "../../store/messages/speakers.ts";
 
 interface Props {
   message: Message;
@@ -58,9 +58,9 @@ function Starter(props: Props): JSX.Element {
       {(first) => (
         <div class={styles.starter}>
           <p class={styles.by}>
-            <AuthorFace author={first().author} guildId={guildId()} size={24} />
+            <AuthorFace message={first()} guildId={guildId()} size={24} />
             <b class="cut" data-user={isWebhook(first().author) ? undefined : first().author.id}>
-              {authorName(guildId(), first().author)}
+              {speakerName(guildId(), first())}
             </b>
             <AppMark message={first()} />
             <Show when={parentOf(props.channel)}>

@@ -1,9 +1,9 @@
 // The picture of a user, and of a DM or group.
 import { type JSX, Show } from "solid-js";
-import { groupIconUrl } from "../../core/api/cdn.ts";
-import { type Channel, ChannelType, isWebhook, type Message, type User } from "../../core/api/types.ts";
+import { avatarUrl, groupIconUrl } from "../../core/api/cdn.ts";
+import { type Channel, ChannelType, type Character, isWebhook, type Message } from "../../core/api/types.ts";
 import { messages as words } from "../../i18n/messages.ts";
-import { channelName } from "../../store/guilds/channels.ts";
+import { channelName, channels } from "../../store/guilds/channels.ts";
 import { authorName, nameIn } from "../../store/guilds/guilds.ts";
 import { avatarIn } from "../../store/users/avatars.ts";
 import { knownStatusOf } from "../../store/users/strangers.ts";
@@ -11,6 +11,7 @@ import { users } from "../../store/users/users.ts";
 import { Avatar } from "../../ui/Avatar.tsx";
 import styles from "../messages/Message.module.css";
 import { GuestTag } from "./GuestTag.tsx";
+import { characterOf, speakerName } from "../../store/messages/speakers.ts";
 
 export function Face(props: { id: string; guildId?: string; size?: number; status?: boolean }): JSX.Element {
   return (
@@ -24,27 +25,43 @@ export function Face(props: { id: string; guildId?: string; size?: number; statu
   );
 }
 
-/** The picture of a message's author. */
-export function AuthorFace(props: { author: User; guildId?: string; size?: number }): JSX.Element {
+export function CharacterFace(props: { character: Character; size?: number }): JSX.Element {
+  return <Avatar id={props.character.id} name={props.character.name} src={avatarUrl(props.character)} size={props.size} />;
+}
+
+/** The picture of a message's character or author. */
+export function AuthorFace(props: { message: Authored; guildId?: string; size?: number }): JSX.Element {
+  const author = () => props.message.author;
+  const character = () => characterOf(props.message);
   return (
     <Avatar
-      id={props.author.id}
-      name={authorName(props.guildId, props.author)}
-      src={avatarIn(props.guildId, (!isWebhook(props.author) && users[props.author.id]) || props.author)}
+      id={(character() ?? author()).id}
+      name={speakerName(props.guildId, props.message)}
+      src={character() ? avatarUrl(character()) : avatarIn(props.guildId, (!isWebhook(author()) && users[author().id]) || author())}
       size={props.size}
     />
   );
 }
 
-type Authored = Pick<Message, "author" | "bridge">;
+type Authored = Pick<Message, "author" | "bridge" | "character">;
 
 /** Return the mark of a message that wasn't written on this server. */
 export const originOf = (message: Authored): string | false | undefined => (message.bridge === "inbound" ? "Discord" : message.author.imported && words.imported);
 
-/** Tells a webhook or an imported author from a member with the same name. */
-export function AppMark(props: { message: Authored }): JSX.Element {
+/** The account behind a character. */
+export function AccountMark(props: { name: string }): JSX.Element {
+  return <bdi class={`${styles.bot} ${styles.account}`}>{props.name}</bdi>;
+}
+
+/** Tells a character, a webhook or an imported author from a member with the same name. */
+export function AppMark(props: { message: Authored & Pick<Message, "channel_id"> }): JSX.Element {
   if ((users[props.message.author.id] ?? props.message.author).guest) return <GuestTag />;
-  return <>{(isWebhook(props.message.author) || originOf(props.message)) && <span class={styles.bot}>{originOf(props.message) || words.app}</span>}</>;
+  return (
+    <>
+      {characterOf(props.message) && <AccountMark name={authorName(channels[props.message.channel_id]?.guild_id, props.message.author)} />}
+      {(isWebhook(props.message.author) || originOf(props.message)) && <span class={styles.bot}>{originOf(props.message) || words.app}</span>}
+    </>
+  );
 }
 
 export function PrivateFace(props: { channel: Channel; size: number; status?: boolean }): JSX.Element {

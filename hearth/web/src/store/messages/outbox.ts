@@ -1,7 +1,7 @@
 // Drafts, and messages that the server has not acknowledged yet. Both survive closing the window.
 import { createSignal, untrack } from "solid-js";
 import { createStore, produce } from "solid-js/store";
-import type { Id, Message, StickerItem } from "../../core/api/types.ts";
+import type { Character, Id, Message, StickerItem } from "../../core/api/types.ts";
 import { composer } from "../../i18n/composer.ts";
 import type { Reducers } from "../events.ts";
 import { keep, read, readAll, watchOtherTabs } from "../shell/kept.ts";
@@ -33,6 +33,8 @@ export interface Outgoing {
   /** Written without a connection: it then follows earlier messages, even if they have files to upload. */
   inOrder?: boolean;
   stickers?: StickerItem[];
+  /** Who spoke when it was written. A later choice doesn't change that. */
+  character?: Character;
   replyTo?: Id;
   /** Whether a reply mentions the author of the first message. */
   ping?: boolean;

@@ -1,7 +1,7 @@
 // The person's messages that the server sends later. Loaded after the first channel is on screen.
 import { createStore, reconcile } from "solid-js/store";
 import { wordsOf } from "../../core/api/refusals.ts";
-import type { Attachment, Id, StickerItem } from "../../core/api/types.ts";
+import type { Attachment, Character, Id, StickerItem } from "../../core/api/types.ts";
 import { addStore } from "../index.ts";
 
 export interface ScheduledMessage {
@@ -15,6 +15,7 @@ export interface ScheduledMessage {
   error: { code: number; message: string } | null;
   attachments: Attachment[];
   sticker_items: StickerItem[];
+  character?: Character;
 }
 
 /** `list` is null until it was loaded. */

@@ -6,7 +6,7 @@ import { keep, readAll, watchOtherTabs } from "../shell/kept.ts";
 import { learn, users } from "../users/users.ts";
 
 /** The stored part of a message that gets a reply. Its text must not outlive its deletion. */
-export type ReplyTarget = Pick<Message, "id" | "channel_id" | "author">;
+export type ReplyTarget = Pick<Message, "id" | "channel_id" | "author" | "character">;
 type Reply = { message: ReplyTarget; ping: boolean } | null;
 
 const storagePrefix = () => `reply.${myId()}.`;
@@ -24,7 +24,7 @@ function showReply(channelId: Id, reply: Reply): void {
 }
 
 export function setReplyingTo(channelId: Id, message: ReplyTarget | null, ping = true): void {
-  const reply = message && { message: { id: message.id, channel_id: message.channel_id, author: message.author }, ping };
+  const reply = message && { message: { id: message.id, channel_id: message.channel_id, author: message.author, character: message.character }, ping };
   showReply(channelId, reply);
   keep(storagePrefix() + channelId, reply);
 }

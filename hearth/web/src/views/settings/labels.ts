@@ -5,6 +5,10 @@ export const userLabels = {
     settings: "tabs.profile account.name account.pronouns account.about save",
     userProfile: "editor editor.scope(editor.main editor.guildHint) owner groupOwner",
   },
+  characters: {
+    settings: "tabs.characters save",
+    characters: "find create edit name avatar addPrefix import.action(import.hint)",
+  },
   account: {
     settings: "tabs.account account.username account.passwordHint save",
     profile: "edit",

@@ -5,6 +5,7 @@ import { Account, Security } from "../users/Account.tsx";
 import { Appearance } from "./Appearance.tsx";
 import { Devices } from "../users/Devices.tsx";
 import ProfileEditor from "../users/profile/ProfileEditor.tsx";
+import Characters from "../users/characters/Characters.tsx";
 import Privacy from "../users/Privacy.tsx";
 import Authorizations from "../oauth/Authorizations.tsx";
 import Cases from "../moderation/Cases.tsx";
@@ -15,6 +16,7 @@ import VoiceSettings from "../voice/VoiceSettings.tsx";
 /** Applications have routes of their own. */
 const VIEWS: Record<Exclude<UserTab, "applications">, Component> = {
   profile: ProfileEditor,
+  characters: Characters,
   account: Account,
   privacy: Privacy,
   security: Security,

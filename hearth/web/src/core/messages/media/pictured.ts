@@ -27,7 +27,7 @@ export function picturesOf(message: Message): string[] {
   const emojis = [...content.matchAll(EMOJI)].map(([, moves, id]) => ({ id: id as string, animated: Boolean(moves) }));
   const reacted = reactions.flatMap(({ emoji }) => (emoji.id ? [{ id: emoji.id, animated: emoji.animated }] : []));
   return [
-    avatarUrl(author),
+    avatarUrl(message.character ?? author),
     avatarUrl(message.referenced_message?.author),
     ...attachments.filter(isPicture).map((file, index, all) => tileUrl(file, index, all.length)),
     ...embeds.flatMap((embed) => [

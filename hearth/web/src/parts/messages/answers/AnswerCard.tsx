@@ -6,7 +6,6 @@ import { answers as text } from "../../../i18n/answers.ts";
 import { common } from "../../../i18n/common.ts";
 import { messages as words } from "../../../i18n/messages.ts";
 import { channelName, channels } from "../../../store/guilds/channels.ts";
-import { authorName } from "../../../store/guilds/guilds.ts";
 import { messages } from "../../../store/messages/messages.ts";
 import { isBlocked } from "../../../store/users/relationships.ts";
 import { isCopy } from "../../../store/moderation/ageGate.ts";
@@ -18,6 +17,7 @@ import { keepFresh } from "../keepFresh.ts";
 import { Markdown } from "../markup/Markdown.tsx";
 import { previewSource } from "../markup/plainText.ts";
 import styles from "./Answers.module.css";
+import { speakerName } from "../../../store/messages/speakers.ts";
 
 type Props = {
   post: Channel;
@@ -86,8 +86,8 @@ function Excerpt(props: { message: Message; guildId?: string }): JSX.Element {
   return (
     <Show when={!isBlocked(props.message.author.id)} fallback={<p class="soft small">{words.blocked}</p>}>
       <p class={styles.by}>
-        <AuthorFace author={props.message.author} guildId={props.guildId} size={20} />
-        <bdi class="cut">{authorName(props.guildId, props.message.author)}</bdi>
+        <AuthorFace message={props.message} guildId={props.guildId} size={20} />
+        <bdi class="cut">{speakerName(props.guildId, props.message)}</bdi>
         <AppMark message={props.message} />
       </p>
       <div class={styles.excerpt}>

@@ -66,6 +66,8 @@ import { Replying } from "./Replying.tsx";
 import { SlowMode } from "./SlowMode.tsx";
 import { UploadTray } from "./UploadTray.tsx";
 import { isGuestPage } from "../../../core/shell/storage.ts";
+import { characters, speechIn } from "../../../store/messages/characters.ts";
+import { SpeakerButton, SpeakerLine } from "../characters/lazySpeaker.ts";
 
 const loadCommands = () => import("../../bots/commands/Commands.tsx");
 const Commands = lazy(loadCommands);
@@ -115,7 +117,8 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
   const [recording, setRecording] = createSignal(false);
   createComputed(() => voiceDrafts[id] && setRecording(true));
   const [planned, setPlanned] = createSignal<Planned | null>(null);
-  const [isRolling, setRolling] = createSignal(false);
+  // The dialog for dice outlasts the prefix that named its speaker.
+  const [roller, setRoller] = createSignal<Pick<Written, "character">>();
   const [pickerAt, setPickerAt] = createSignal<Box | null>(null);
   const [pickerTab, setPickerTab] = createSignal<PickerTab>("emoji");
   const [menuAt, setMenuAt] = createSignal<Spot>();
@@ -137,7 +140,8 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
   const canSpeak = () => canAttach() && may(channels[id], "SEND_VOICE_MESSAGES") && !ready();
   const ready = () => text().trim() !== "" || uploadsIn(id).length > 0;
   const canPlan = () => ready() && !isGuestPage;
-  const parsed = createMemo(() => parseMessage(text(), emoticons()));
+  const speech = createMemo(() => speechIn(id));
+  const parsed = createMemo(() => parseMessage(speech().text, emoticons()));
   const left = () => maxMessageLength() - [...parsed().content].length;
   const reply = () => replyingTo(id) ?? undefined;
   const [isCramped, measure] = createCramped();
@@ -192,7 +196,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
   };
   const dispatch = (written: Written, attached = false) => {
     const to = reply();
-    send(id, { ...written, ...(to ? { replyTo: to.id, ping: ping() } : {}) }, attached);
+    send(id, { character: speech().character, ...written, ...(to ? { replyTo: to.id, ping: ping() } : {}) }, attached);
     if (to) setReplyingTo(id, null);
   };
   /** Return whether the message can be sent, and tell the user if it is too long. */
@@ -213,21 +217,22 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
     if (!succeeded) write([source, text()].filter(Boolean).join("\n"));
     else if (to && to === reply()) setReplyingTo(id, null);
   };
+  const typedAction = () => parseAction(text()) ?? parseAction(speech().text);
   const submit = () => {
     if (!ready() || commandHooks()?.refuses()) return;
-    const action = parseAction(text());
+    const action = typedAction();
     if (action) return void run(action);
     if (!validate()) return;
-    if (rollIn(parsed().content) === "") setRolling(true);
+    if (rollIn(parsed().content) === "") setRoller({ character: speech().character });
     else dispatch(parsed(), true);
     write("");
     typed = 0;
   };
   const plan = (written: Pick<Planned, "content" | "stickers" | "attached">) =>
-    setPlanned({ ...written, channelId: id, replyTo: reply()?.id, ping: ping() });
-  const scheduledText = () => scheduledContent(text(), emoticons());
+    setPlanned({ ...written, channelId: id, character: speech().character, replyTo: reply()?.id, ping: ping() });
+  const scheduledText = () => scheduledContent(speech().text, emoticons());
   const planText = () => {
-    if (parseAction(text()) || rollIn(parsed().content) !== undefined) say(labels.errors.notSchedulable, true);
+    if (typedAction() || rollIn(parsed().content) !== undefined) say(labels.errors.notSchedulable, true);
     else if (validate()) plan({ content: scheduledText(), attached: true });
   };
   // Small screens have no room for the clock.
@@ -260,7 +265,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
     if (may(channels[id], "SEND_POLLS")) {
       items.push({ text: words.createPoll, icon: "poll", run: () => openDialog({ kind: "poll", channelId: id }) });
     }
-    items.push({ text: labels.rollDice, icon: "dice", run: () => setRolling(true) });
+    items.push({ text: labels.rollDice, icon: "dice", run: () => setRoller({ character: speech().character }) });
     if (canPlan() && narrow()) items.push({ text: composer.later, icon: "clock", run: planText });
     return items;
   };
@@ -291,6 +296,11 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
         </Suspense>
       </Show>
       <Show when={can()} fallback={<Closed channel={props.channel} label={label()} text={text()} />}>
+        <Show when={speech().character}>
+          <Suspense>
+            <SpeakerLine channelId={id} speech={speech()} />
+          </Suspense>
+        </Show>
         <Show when={uploadsIn(id).length}>
           <UploadTray channelId={id} />
         </Show>
@@ -298,7 +308,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
           <Suspense>
             <Recorder
               channelId={id}
-              onSend={(written) => send(id, written)}
+              onSend={(written) => send(id, { ...written, character: speech().character })}
               onClose={() => {
                 setRecording(false);
                 area()?.focus();
@@ -333,6 +343,11 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
             aria-haspopup="menu"
             onClick={(event) => setMenuAt(below(event.currentTarget))}
           />
+          <Show when={lineLoaded() || characters().length}>
+            <Suspense>
+              <SpeakerButton channelId={id} speech={speech()} />
+            </Suspense>
+          </Show>
           <Editor
             ref={(model) => {
               editor = model;
@@ -439,9 +454,9 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
           </Suspense>
         )}
       </Show>
-      <Show when={can() && isRolling()}>
+      <Show when={can() && roller()}>
         <Suspense>
-          <RollDialog onSend={dispatch} onClose={() => setRolling(false)} />
+          <RollDialog onSend={(written) => dispatch({ ...written, ...roller() })} onClose={() => setRoller(undefined)} />
         </Suspense>
       </Show>
       <Show when={planned()}>

@@ -2,20 +2,20 @@
 import { type JSX, Show } from "solid-js";
 import { type Id, isWebhook } from "../../../core/api/types.ts";
 import { composer } from "../../../i18n/composer.ts";
-import { authorName } from "../../../store/guilds/guilds.ts";
 import { replyingTo, replyPings, setReplyingTo } from "../../../store/messages/targets.ts";
 import { myId } from "../../../store/users/session.ts";
 import { IconButton } from "../../../ui/Button.tsx";
 import { Icon } from "../../../ui/Icon.tsx";
 import styles from "./Composer.module.css";
 import { ReplyQuote } from "./ReplyQuote.tsx";
+import { byline } from "../../../store/messages/speakers.ts";
 
 export function Replying(props: { guildId?: Id; channelId: Id }): JSX.Element {
   const ping = () => replyPings(props.channelId);
   return (
     <Show when={replyingTo(props.channelId)}>
       {(message) => {
-        const name = () => authorName(props.guildId, message().author);
+        const name = () => byline(props.guildId, message());
         return (
           <div class={styles.replying}>
             <div class={styles.original}>

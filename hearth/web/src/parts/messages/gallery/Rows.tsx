@@ -9,7 +9,6 @@ import { clockTime, dayOf, numericDate } from "../../../core/time/time.ts";
 import { files } from "../../../i18n/files.ts";
 import { gallery as text } from "../../../i18n/gallery.ts";
 import { channels, may } from "../../../store/guilds/channels.ts";
-import { authorName } from "../../../store/guilds/guilds.ts";
 import { today } from "../../../store/time/clock.ts";
 import { IconButton } from "../../../ui/Button.tsx";
 import { Icon, type IconName } from "../../../ui/Icon.tsx";
@@ -24,6 +23,7 @@ import styles from "./Gallery.module.css";
 import { ListEnd } from "./ListEnd.tsx";
 import { createMediaList } from "./mediaList.ts";
 import { fileItems, type Item, linkItems } from "./rowItems.ts";
+import { byline } from "../../../store/messages/speakers.ts";
 
 export function FileRows(props: { place: MediaPlace }): JSX.Element {
   return (
@@ -84,9 +84,9 @@ function Rows<T extends Item>(props: RowsProps<T>): JSX.Element {
 
   function note(message: Message): string {
     const channel = channels[message.channel_id];
-    const byline = `${isolate(authorName(channel?.guild_id, message.author))} · ${shortTime(sentMs(message))}`;
-    if (!channel || "channelId" in props.place) return byline;
-    return `${byline}\n${props.place.forumId ? channel.name : placeName(channel)}`;
+    const details = `${isolate(byline(channel?.guild_id, message))} · ${shortTime(sentMs(message))}`;
+    if (!channel || "channelId" in props.place) return details;
+    return `${details}\n${props.place.forumId ? channel.name : placeName(channel)}`;
   }
 
   return (

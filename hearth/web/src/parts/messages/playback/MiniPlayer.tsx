@@ -5,7 +5,6 @@ import { countdown } from "../../../core/time/duration.ts";
 import { files } from "../../../i18n/files.ts";
 import { media } from "../../../i18n/media.ts";
 import { channels } from "../../../store/guilds/channels.ts";
-import { authorName } from "../../../store/guilds/guilds.ts";
 import { IconButton } from "../../../ui/Button.tsx";
 import { narrow } from "../../../ui/media.ts";
 import { say } from "../../../ui/toast.tsx";
@@ -14,6 +13,7 @@ import styles from "./MiniPlayer.module.css";
 import { activeSlot, dock, moveInto, type Playback, playback, playerHost, stopPlayback } from "./playback.ts";
 import { createProgress, type Progress } from "./progress.ts";
 import { applyStopRules } from "./stopRules.ts";
+import { byline } from "../../../store/messages/speakers.ts";
 
 /** A row that is drawn again takes its playback back within this time. */
 const SHOW_DELAY_MS = 150;
@@ -105,7 +105,7 @@ function Bar(props: { playback: Playback; message: Message }): JSX.Element {
         <button type="button" class={styles.title} data-tip={files.jump} data-tip-at="below" onClick={() => jumpTo(message)}>
           <span class="unseen">{files.jump}</span>
           <bdi class="cut">{now.title}</bdi>
-          <bdi class="cut soft">{authorName(channels[message.channel_id]?.guild_id, message.author)}</bdi>
+          <bdi class="cut soft">{byline(channels[message.channel_id]?.guild_id, message)}</bdi>
         </button>
         {progress && <Position progress={progress} seconds={now.seconds} />}
         <Show when={canFloat()}>

@@ -1,5 +1,5 @@
 // The form of a new poll.
-import { createEffect, For, type JSX, Show } from "solid-js";
+import { createEffect, For, type JSX, Show, Suspense } from "solid-js";
 import { createStore } from "solid-js/store";
 import { createPoll, type PollForm } from "../../../actions/messages/polls.ts";
 import type { Id } from "../../../core/api/types.ts";
@@ -20,6 +20,8 @@ import { TimeAnswers } from "./TimeAnswers.tsx";
 import styles from "./polls.module.css";
 import { watchNotice } from "../../../store/community/notice.ts";
 import { Presets } from "../../../ui/fields/Presets.tsx";
+import { speechIn } from "../../../store/messages/characters.ts";
+import { SpeakerLine } from "../characters/lazySpeaker.ts";
 
 const text = polls.form;
 
@@ -145,6 +147,9 @@ export function NewPoll(props: { channelId: Id; onClose: () => void }): JSX.Elem
         onChange={(value) => setForm("hours", Number(value))}
       />
       <Switch label={text.multiple} checked={form.multiple} onChange={(on) => setForm("multiple", on)} />
+      <Suspense>
+        <SpeakerLine channelId={props.channelId} speech={speechIn(props.channelId)} />
+      </Suspense>
       <Show when={post.error()}>
         <p class="bad" role="alert">
           {post.error()}

@@ -15,7 +15,6 @@ import { later } from "../../../i18n/later.ts";
 import { messages as words } from "../../../i18n/messages.ts";
 import { scheduled as text } from "../../../i18n/scheduled.ts";
 import { channelName, channels, isPrivate } from "../../../store/guilds/channels.ts";
-import { authorName } from "../../../store/guilds/guilds.ts";
 import { messages } from "../../../store/messages/messages.ts";
 import { returnToDraft } from "../../../store/messages/outbox.ts";
 import { emoticons } from "../../../store/shell/prefs.ts";
@@ -39,6 +38,8 @@ import { PublicNotice } from "../../community/archive/PublicNotice.tsx";
 import { watchNotice } from "../../../store/community/notice.ts";
 import { type Preset, Presets, WithPresets } from "../../../ui/fields/Presets.tsx";
 import { type Later, laterTimes } from "../../../core/messages/later.ts";
+import { byline } from "../../../store/messages/speakers.ts";
+import { characters } from "../../../i18n/characters.ts";
 
 export function Scheduled(props: { onClose: () => void }): JSX.Element {
   // The typed text is kept here, because its row goes with a reconnect, and when its message is sent.
@@ -61,7 +62,7 @@ export function Scheduled(props: { onClose: () => void }): JSX.Element {
     if (await attempt(() => unschedule(one))) setGone(kept);
   };
   const undo = async (one: ScheduledMessage) => {
-    const message = { channelId: one.channel_id, content: one.content, replyTo: one.reply_to ?? undefined, ping: one.ping, stickers: one.sticker_items };
+    const message = { channelId: one.channel_id, content: one.content, replyTo: one.reply_to ?? undefined, ping: one.ping, stickers: one.sticker_items, character: one.character };
     if (await attempt(() => schedule(message, Date.parse(one.scheduled_at)))) setGone(null);
   };
   return (
@@ -96,11 +97,12 @@ function Entry(props: { one: ScheduledMessage; onEdit: () => void; onRemove: () 
   };
   const reply = () => {
     const to = messages[props.one.reply_to ?? ""];
-    return to ? text.reply({ name: authorName(channels[props.one.channel_id]?.guild_id, to.author) }) : text.replyElsewhere;
+    return to ? text.reply({ name: byline(channels[props.one.channel_id]?.guild_id, to) }) : text.replyElsewhere;
   };
   return (
     <>
       <p class="soft small">{text.where({ channel: place(), time: stamp(Date.parse(props.one.scheduled_at), today()) })}</p>
+      <Show when={props.one.character}>{(character) => <p class="soft small">{characters.speaker.posting({ name: <bdi>{character().name}</bdi> })}</p>}</Show>
       <Show when={props.one.reply_to}>
         <p class="soft small">{reply()}</p>
       </Show>

@@ -5,10 +5,10 @@ import { describeRoll, rollLabel } from "../../../core/messages/dice.ts";
 import { clockTime } from "../../../core/time/time.ts";
 import type { Id } from "../../../core/api/types.ts";
 import { messages as words } from "../../../i18n/messages.ts";
-import { authorName } from "../../../store/guilds/guilds.ts";
 import { messages, stretches } from "../../../store/messages/messages.ts";
 import { myId } from "../../../store/users/session.ts";
 import { plainText, previewSource } from "../markup/plainText.ts";
+import { byline } from "../../../store/messages/speakers.ts";
 
 export function Announcer(props: { channelId: Id; guildId?: Id }): JSX.Element {
   // `id` is the newest message so far: null until the channel is loaded, "" if it is empty.
@@ -23,7 +23,7 @@ export function Announcer(props: { channelId: Id; guildId?: Id }): JSX.Element {
       const old = before.id === null || (id !== "" && compare(id, before.id || "0") < 0);
       // Authors know what they wrote, but not what they rolled.
       if (!message || old || (message.author.id === myId() && !message.roll)) return { id, said: "" };
-      const name = authorName(props.guildId, message.author);
+      const name = byline(props.guildId, message);
       const source = message.roll ? `${describeRoll(message.roll)} ${rollLabel(message)}` : previewSource(message);
       const said = words.timeline.said({ name, time: clockTime(sentMs(message)), text: plainText(source, props.guildId) });
       return { id, said };

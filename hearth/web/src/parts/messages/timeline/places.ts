@@ -2,7 +2,7 @@
 import { type Accessor, createComputed, createMemo, createSignal, onCleanup, untrack } from "solid-js";
 import { sentMs } from "../../../core/api/snowflake.ts";
 import { dayOf } from "../../../core/time/time.ts";
-import { type Id, isWebhook, MessageFlag } from "../../../core/api/types.ts";
+import { type Character, type Id, isWebhook, MessageFlag } from "../../../core/api/types.ts";
 import { messages } from "../../../store/messages/messages.ts";
 import { outgoingIn } from "../../../store/messages/outbox.ts";
 import { isKeptUnread } from "../../../store/notifications/reads.ts";
@@ -16,13 +16,15 @@ export interface Places {
   of: (key: string) => Accessor<Place | undefined>;
 }
 
+const groupOf = (character?: Character) => character && `${character.id} ${character.avatar} ${character.name}`;
+
 export function rowPlaces(channelId: Id, shown: Accessor<string[]>, newAfter: Accessor<Id | null>): Places {
   /** The facts of messages never change, so each is read once. */
   let lines = new Map<string, Line>();
   const lineOf = (key: string): Line | undefined => {
     if (key.startsWith("~")) {
       const one = outgoingIn(channelId).find((each) => `~${each.nonce}` === key);
-      return one && { key, author: myId(), at: one.at, day: dayOf(one.at), alone: one.replyTo !== undefined };
+      return one && { key, author: myId(), character: groupOf(one.character), at: one.at, day: dayOf(one.at), alone: one.replyTo !== undefined };
     }
     const message = untrack(() => messages[key]);
     if (!message) return undefined;
@@ -33,7 +35,7 @@ export function rowPlaces(channelId: Id, shown: Accessor<string[]>, newAfter: Ac
     const { id, username, avatar } = message.author;
     // A post's answer shows under its first message, which has the post's ID.
     const alone = message.type !== 0 || Boolean(message.moved) || key === channelId;
-    return { key, author: isWebhook(message.author) ? `${id} ${avatar} ${username}` : id, at, day: dayOf(at), alone };
+    return { key, author: isWebhook(message.author) ? `${id} ${avatar} ${username}` : id, character: groupOf(message.character), at, day: dayOf(at), alone };
   };
   const places = createMemo<Map<string, Place>>((before) => {
     const next = new Map<string, Line>();

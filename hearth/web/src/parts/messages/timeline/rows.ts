@@ -6,6 +6,8 @@ import type { Id } from "../../../core/api/types.ts";
 export interface Line {
   key: string;
   author: Id;
+  /** Differs for each character, and for each of its names and avatars. */
+  character?: string;
   at: number;
   /** Midnight of its day, in milliseconds. */
   day: number;
@@ -39,7 +41,7 @@ export function placeLines(lines: Line[], newAfter: Id | null, me: Id, before?: 
     const fresh = !marked && !pending && line.author !== me && compare(line.key, newAfter as Id) > 0;
     if (fresh) marked = true;
     const joins =
-      last !== undefined && last.author === line.author && line.at - last.at < GROUP_MS && !last.alone && !line.alone;
+      last !== undefined && last.author === line.author && last.character === line.character && line.at - last.at < GROUP_MS && !last.alone && !line.alone;
     const head = !joins || day !== null || fresh;
     const old = before?.get(line.key);
     places.set(line.key, old && old.head === head && old.day === day && old.fresh === fresh ? old : { head, day, fresh });

@@ -5,12 +5,12 @@ import type { Message } from "../../../core/api/types.ts";
 import { stamp } from "../../../core/time/time.ts";
 import { files } from "../../../i18n/files.ts";
 import { channels } from "../../../store/guilds/channels.ts";
-import { authorName } from "../../../store/guilds/guilds.ts";
 import { today } from "../../../store/time/clock.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { AuthorFace } from "../../users/Face.tsx";
 import { jumpTo } from "../jump.ts";
 import styles from "./Viewer.module.css";
+import { byline } from "../../../store/messages/speakers.ts";
 
 export function ViewerFooter(props: { message: Message; onClose: () => void }): JSX.Element {
   const guildId = () => channels[props.message.channel_id]?.guild_id;
@@ -21,9 +21,9 @@ export function ViewerFooter(props: { message: Message; onClose: () => void }): 
   }
   return (
     <div class={styles.footer}>
-      <AuthorFace author={props.message.author} guildId={guildId()} size={32} />
+      <AuthorFace message={props.message} guildId={guildId()} size={32} />
       <p class={styles.author}>
-        <bdi class="cut">{authorName(guildId(), props.message.author)}</bdi>
+        <bdi class="cut">{byline(guildId(), props.message)}</bdi>
         <time class="cut small">{stamp(sentMs(props.message), today())}</time>
       </p>
       <Button onClick={jump}>{files.jump}</Button>

@@ -22,6 +22,7 @@ import { systemText } from "../../messages/system.ts";
 import { AppMark, AuthorFace } from "../../users/Face.tsx";
 import styles from "./Inbox.module.css";
 import { whereIs } from "./unreadChannels.ts";
+import { speakerName } from "../../../store/messages/speakers.ts";
 
 export const CLEAR_KEY = "d";
 /** The type of a system message whose preview is the text that it reports. */
@@ -167,7 +168,7 @@ export function Excerpt(props: { message: Message }): JSX.Element {
   // The age gate hides a forward until its source is known.
   meetThread(() => sourceGate(props.message) && props.message.message_reference?.channel_id);
   const channel = () => channels[props.message.channel_id];
-  const name = () => authorName(channel()?.guild_id, props.message.author);
+  const name = () => speakerName(channel()?.guild_id, props.message);
   const isHidden = () => isMessageGated(props.message) || isBlocked(props.message.author.id);
   const isNotice = () => !isWrittenByPerson(props.message) && props.message.type !== AUTOMOD_ALERT && !isHidden();
   return (
@@ -199,7 +200,7 @@ export function MessageRow(
     <Row
       id={props.message.id}
       title={whereIs(channelId()) || authorName(undefined, props.message.author)}
-      face={<AuthorFace author={props.message.author} guildId={channels[channelId()]?.guild_id} size={40} />}
+      face={<AuthorFace message={props.message} guildId={channels[channelId()]?.guild_id} size={40} />}
       messageId={props.message.id}
       isUnread={props.isUnread}
       link={{ href: `${channelPath(channelId())}/${props.message.id}`, open: () => jumpTo(props.message) }}

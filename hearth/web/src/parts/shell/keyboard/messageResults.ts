@@ -3,11 +3,11 @@ import type { BestMessages } from "../../../actions/shell/switcher.ts";
 import { marker } from "../../../core/messages/search.ts";
 import { fold } from "../../../core/text/words.ts";
 import { channelName, channels } from "../../../store/guilds/channels.ts";
-import { authorName } from "../../../store/guilds/guilds.ts";
 import { plainText, previewSource } from "../../messages/markup/plainText.ts";
 import { isReadable, openMessage } from "../../messages/search/places.ts";
 import { whereIs } from "../../notifications/inbox/unreadChannels.ts";
 import type { Command } from "./commands.ts";
+import { byline } from "../../../store/messages/speakers.ts";
 
 /** The characters before the first match, so that it's within a phone's line. */
 const LEAD_LENGTH = 16;
@@ -33,7 +33,7 @@ export function listMessages({ messages, dms }: BestMessages, query: string, isC
     if (!isCurrent && !(query.trim() && fold(text).includes(fold(query.trim())))) return [];
     return {
       id: `message ${id}`,
-      name: authorName(guildId, message.author),
+      name: byline(guildId, message),
       aliases: [],
       note: closed ? channelName(closed) : whereIs(channelId),
       icon: "chat",

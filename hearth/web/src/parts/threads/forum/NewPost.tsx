@@ -1,5 +1,5 @@
 // The form for a new post. It starts with the forum's search as its title.
-import { createSignal, type JSX, onMount, Show } from "solid-js";
+import { createMemo, createSignal, type JSX, onMount, Show, Suspense } from "solid-js";
 import { createPost } from "../../../actions/threads/threads.ts";
 import { parseMessage } from "../../../core/messages/editor/shorthand.ts";
 import type { Channel, Id } from "../../../core/api/types.ts";
@@ -29,6 +29,8 @@ import { PublicNotice } from "../../community/archive/PublicNotice.tsx";
 import { keep, read } from "../../../store/shell/kept.ts";
 import { myId } from "../../../store/users/session.ts";
 import { sawNotice } from "../../../store/community/notice.ts";
+import { speechIn } from "../../../store/messages/characters.ts";
+import { SpeakerButton, SpeakerLine } from "../../messages/characters/lazySpeaker.ts";
 
 const text = forums.new;
 
@@ -44,7 +46,8 @@ export function NewPost(props: { forum: Channel; title: Draft; onClose: () => vo
   onMount(() => form.querySelector<HTMLElement>(title() ? "textarea" : "input")?.focus());
 
   const add = (files: File[]) => attachFiles(forum, files);
-  const message = () => parseMessage(draftOf(id), emoticons());
+  const speech = createMemo(() => speechIn(id));
+  const message = () => ({ ...parseMessage(speech().text, emoticons()), character: speech().character });
   const problem = () => {
     const length = [...message().content].length;
     if (!title().trim()) return text.needsTitle;
@@ -89,6 +92,9 @@ export function NewPost(props: { forum: Channel; title: Draft; onClose: () => vo
         onChange={(value) => draft(id, value)}
         onPaste={(event) => attachPaste(event, forum)}
       />
+      <Suspense>
+        <SpeakerLine channelId={id} speech={speech()} />
+      </Suspense>
       <Show when={uploadsIn(id).length}>
         <UploadTray channelId={id} />
       </Show>
@@ -101,6 +107,9 @@ export function NewPost(props: { forum: Channel; title: Draft; onClose: () => vo
         )}
       </Show>
       <div class={styles.row}>
+        <Suspense>
+          <SpeakerButton channelId={id} speech={speech()} />
+        </Suspense>
         <Show when={may(forum, "ATTACH_FILES")}>
           <input
             ref={picker}

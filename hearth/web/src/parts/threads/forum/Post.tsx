@@ -33,6 +33,7 @@ import { isLocked, pathOf } from "../rights.ts";
 import card from "../threads.module.css";
 import styles from "./Forum.module.css";
 import { AppliedTags, emojiOf, Solved } from "./Tags.tsx";
+import { speakerName } from "../../../store/messages/speakers.ts";
 
 const GALLERY_SIZE = { width: 360, height: 180 };
 const LIST_SIZE = { width: 72, height: 72 };
@@ -55,7 +56,10 @@ export function Post(props: Props): JSX.Element {
   const moved = watchMoved(guildId, () => (isLocked(props.post) && !first() ? props.post.id : undefined));
   const mergedId = () => (moved()?.channel_id === props.post.id ? undefined : moved()?.channel_id);
   meetThread(mergedId);
-  const asker = () => first()?.author ?? users[props.post.owner_id ?? ""];
+  const asker = () => {
+    const author = users[props.post.owner_id ?? ""];
+    return first() ?? (author && { author });
+  };
   const previewed = () => messages[props.matchId ?? ""] ?? first();
   const blocked = () => isBlocked(first()?.author.id ?? "");
   const picture = () => {
@@ -65,7 +69,7 @@ export function Post(props: Props): JSX.Element {
   return (
     <li class={styles.post}>
       <div class={styles.asker}>
-        <Show when={asker()}>{(user) => <AuthorFace author={user()} guildId={guildId} size={32} />}</Show>
+        <Show when={asker()}>{(message) => <AuthorFace message={message()} guildId={guildId} size={32} />}</Show>
       </div>
       <div class={styles.words}>
         <h3>
@@ -121,7 +125,7 @@ function Preview(props: { message: Message; guildId?: Id; marker?: Marker }): JS
   };
   return (
     <p class={styles.preview}>
-      <bdi>{authorName(props.guildId, props.message.author)}</bdi> <AppMark message={props.message} />{" "}
+      <bdi>{speakerName(props.guildId, props.message)}</bdi> <AppMark message={props.message} />{" "}
       <Show when={hits()} fallback={<MessagePreview message={props.message} guildId={props.guildId} />}>
         {(pieces) => (
           <span dir="auto">
@@ -142,7 +146,7 @@ function Activity(props: { post: Channel }): JSX.Element {
       <Show when={replier()}>
         {(user) => (
           <span class={styles.replier} role="img" aria-label={text.lastReply({ name: authorName(guildId, user()) })}>
-            <AuthorFace author={user()} guildId={guildId} size={20} />
+            <AuthorFace message={{ author: user() }} guildId={guildId} size={20} />
             <bdi class="cut">{authorName(guildId, user())}</bdi>
           </span>
         )}
