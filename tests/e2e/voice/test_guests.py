@@ -96,14 +96,14 @@ async def chat_and_choose_devices(visitor: Speaker, ann: Speaker, eye: Inspector
     await visitor.expect_messages(["Welcome"])
     await page.locator("[data-composer]").fill("Hello")
     await button(page, "Send").tap()
-    await ann.expect_messages(["Welcome", "Hello"])
+    await ann.expect_messages(["Before", "Welcome", "Hello"])
     await expect(ann.page.get_by_role("article").get_by_text("Guest", exact=True)).to_have_count(1)
     await eye.look(page, "guest's chat")
     await eye.look(ann.page, "host's call")
     await page.get_by_role("article").get_by_role("button", name="ann").tap()
     await expect(page.get_by_role("slider")).to_be_visible()
     await eye.look(page, "member's card")
-    await button(page, "Close").tap()
+    await page.keyboard.press("Escape")
     await wait_for_history(page)
 
 
