@@ -255,6 +255,7 @@ async def test_deleting_a_guild_deletes_its_records(populated: SqlMetadataStore)
     ]
     left += [entities.alert, entities.dm_icon, *entities.MAIL, *entities.MAINTENANCE]
     left += [entities.device, entities.device_use, visit, stopped_import, objection, erasure]
+    left += [entities.guest_visit]
     left += [entities.voice_remote, entities.outbox_entry, entities.stream_position, erased]
     left += [
         entities.receipt,
