@@ -17,7 +17,8 @@ EXCEPTIONS = {
     "A guest has a new account, and gets no role.": "actions/users/guests/knocks.py:_create_guest",
     "The member is never stored.": """
         actions/moderation/automod_dry_run.py:_scan_messages
-        actions/moderation/view_as.py:view_guild_as core/messages/dms/models.py:as_member""",
+        actions/moderation/view_as.py:view_guild_as core/messages/dms/models.py:as_member
+        core/guilds/guest_view.py:_reduce_member""",
 }
 
 
