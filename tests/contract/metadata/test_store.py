@@ -171,6 +171,7 @@ async def test_saving_a_record_again_replaces_it(populated: SqlMetadataStore) ->
         replace(entities.stream_position, last_offset=4),
         replace(entities.receipt, result=None),
         replace(entities.voice_remote, hash=b"paired", expires_at_ms=None),
+        replace(entities.guest_visit, address=None),
         replace(entities.security_event, alert=False),
         replace(entities.former_address, session_id=None),
         replace(entities.login_code, device=None, approved=False),

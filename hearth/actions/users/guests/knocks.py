@@ -189,7 +189,7 @@ def _list_waiting(runtime: Runtime, guild_id: int, channel_id: int) -> list[Knoc
 
 
 async def _require_open_link(scope: GuildScope, code: str) -> Invite:
-    """Return a guest link that works. Whatever holds back new members also stops guests."""
+    """Return a guest link that works. Pauses and raids stop guests too."""
     invite, snapshot, _ = await find_invite(scope.runtime, code, allow_guest_link=True)
     require_invites_enabled(snapshot, scope.runtime.wall_ms())
     if is_raid_active(snapshot.required_guild, scope.runtime.wall_ms()):
