@@ -758,7 +758,8 @@ async def test_dms_are_found_by_user_and_by_pair(populated: SqlMetadataStore) ->
     assert await populated.dm_by_pair(f"{ANN}-{BOB}") == 1008
     assert await populated.dm_by_pair(f"{ANN}-{BOT}") is None
     assert await populated.has_more_members(GUILD, 1)
-    assert not await populated.has_more_members(GUILD, await populated.member_count(GUILD))
+    with_guest = await populated.member_count(GUILD) + 1
+    assert not await populated.has_more_members(GUILD, with_guest)
     assert await populated.shared_guilds(BOB, ANN, 1 << 42) == {GUILD: True}
     assert await populated.shared_guilds(ANN, BOB, 1 << 42) == {GUILD: False}, "ann is held back"
     assert await populated.shared_guilds(BOB, ANN, 1) == {GUILD: False}, "DMs are paused"
@@ -830,6 +831,7 @@ async def test_totals_and_lists(populated: SqlMetadataStore, store: SqlMetadataS
     assert totals.bots == len([item for item in ENTITIES if isinstance(item, User) and item.bot])
     found = (totals.guilds, totals.channels, totals.members, totals.invites, totals.bans)
     kinds = ("Guild", "Channel", "Member", "Invite", "Ban")
+    entities.remove("Member")  # One is a guest.
     assert found == tuple(entities.count(kind) for kind in kinds)
     files = [item for item in ENTITIES if isinstance(item, StoredFile)]
     assert (totals.files, totals.file_bytes) == (len(files), sum(file.size for file in files))
