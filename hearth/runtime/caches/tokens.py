@@ -27,6 +27,18 @@ MAX_REVOKED = 10_000
 PEER_TTL_S = 30.0
 """How long another worker's answer is cached. It can lack two-factor authentication."""
 
+GUEST_TOKEN_SUFFIX = ".guest"  # noqa: S105
+
+
+def hash_token(token: str) -> bytes:
+    """Return the hash under which a token is stored."""
+    # The HTTP parser decodes invalid UTF-8 as lone surrogates.
+    data = token.encode(errors="surrogateescape")
+    if token.endswith(GUEST_TOKEN_SUFFIX):
+        # A node of 0.2.0 would take a guest for a member, so it must not find their token.
+        return hashlib.blake2s(data).digest()
+    return hashlib.sha256(data).digest()
+
 
 class TokenCache:
     """A cache of valid tokens. Commits remove revoked ones."""
@@ -50,8 +62,7 @@ class TokenCache:
         The prefixes `Bot ` and `Bearer ` are optional. `is_fresh` bypasses the cache.
         """
         bare = token.removeprefix("Bot ").removeprefix("Bearer ").strip()
-        # The HTTP parser decodes invalid UTF-8 as lone surrogates.
-        digest = hashlib.sha256(bare.encode(errors="surrogateescape")).digest()
+        digest = hash_token(bare)
         cached = self._principals.get(digest)
         if cached is not None and not is_fresh:
             self.used.add(digest)

@@ -1,6 +1,7 @@
 """Guest links, knocks, and a guest's account from the admission to its end."""
 
 from contextlib import suppress
+from hashlib import sha256
 from itertools import count
 from math import inf
 from typing import Any
@@ -111,6 +112,22 @@ async def assert_gone(app: AppHarness, user_id: int, token: str) -> None:
 async def ordinary_invite(app: AppHarness, **fields: Any) -> dict[str, str]:
     invite = await app.call(LINK, ANN, fields, channel_id=TEXT)
     return {"username": "gus", "password": PASSWORD, "invite": invite["code"]}
+
+
+# Confinement
+
+
+async def test_a_muted_member_cannot_return_as_their_own_guest(call: Call) -> None:
+    body = {"mute": True, "deaf": True}
+    await call.app.call("update_guild_member", ANN, body, guild_id=GUILD, user_id=BOB)
+    user_id, _ = await call.admit()
+    guest = (await call.app.snapshot()).members[user_id]
+    assert (guest.mute, guest.deaf) == (True, True)
+
+
+async def test_the_previous_release_cannot_find_a_guests_token(call: Call) -> None:
+    _, token = await call.admit()
+    assert await call.app.leader.metadata.token(sha256(token.encode()).digest()) is None
 
 
 # Links

@@ -5,7 +5,6 @@ its key, so a lost response, a reload or a new leader changes nothing.
 """
 
 import asyncio
-import hashlib
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -51,6 +50,7 @@ from hearth.core.voice.guests import (
 )
 from hearth.core.voice.permissions import is_full
 from hearth.runtime.aggregate import Aggregate
+from hearth.runtime.caches.tokens import GUEST_TOKEN_SUFFIX, hash_token
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.rate_limits import count_call
 from hearth.runtime.runtime import Runtime
@@ -123,8 +123,8 @@ def _derive(runtime: Runtime, code: str, key: str) -> tuple[str, str]:
 
 def _guest_token(user_id: int, secret: str) -> tuple[str, bytes]:
     """Return a guest's token and its hash."""
-    text = format_token(user_id, created_ms(user_id) / 1000, secret)
-    return text, hashlib.sha256(text.encode()).digest()
+    text = format_token(user_id, created_ms(user_id) / 1000, secret) + GUEST_TOKEN_SUFFIX
+    return text, hash_token(text)
 
 
 async def _render_visit(runtime: Runtime, visit: GuestVisit, secret: str) -> KnockStatusObject:
@@ -305,12 +305,16 @@ async def _create_guest(scope: ChannelScope, known: Knock, invite: Invite) -> No
     runtime, guild_id, user_id = scope.runtime, scope.guild.id, scope.runtime.make_id()
     # No chosen username has a capital or a hyphen.
     user = User(id=user_id, username=f"Guest-{user_id:x}", global_name=known.name, guest=True)
+    host = scope.get_member(scope.caller.user_id)
     member = Member(
         guild_id=guild_id,
         user_id=user_id,
         joined_at_ms=runtime.wall_ms(),
         guest_channel_id=known.channel_id,
-        guest_host_id=scope.caller.user_id,
+        guest_host_id=host.user_id,
+        # A muted member could otherwise let themselves in under another name.
+        mute=host.mute,
+        deaf=host.deaf,
     )
     _, digest = _guest_token(user_id, known.secret)
     token = Token(hash=digest, user_id=user_id, created_at_ms=runtime.wall_ms(), session_id=user_id)
