@@ -14,7 +14,7 @@ from msgspec.structs import replace
 
 from hearth.core.guilds.channels import Channel, ChannelType, Overwrite, OverwriteType
 from hearth.core.guilds.members import Hold, Member
-from hearth.core.guilds.models import Snapshot
+from hearth.core.guilds.models import ADULT_LEVELS, Snapshot
 from hearth.core.guilds.roles import Role
 
 
@@ -513,21 +513,28 @@ def resolve_permissions(
     return bits
 
 
+def allows_guests(snapshot: Snapshot, channel: Channel) -> bool:
+    """Return whether guests may be in a channel. A lobby has no call, and guests state no age."""
+    if channel.nsfw or snapshot.required_guild.nsfw_level in ADULT_LEVELS:
+        return False
+    return channel.type == ChannelType.GUILD_VOICE and not channel.creates_rooms
+
+
 def guest_permissions(snapshot: Snapshot, guest: Member) -> int:
     """Return a guest's permissions in their channel, apart from timeouts and holds.
 
-    They have no more than @everyone, or in a channel that is closed to @everyone, than their host.
+    They have no more than their host, who could be the same person. If the channel is open to
+    @everyone, they have no more than that role either, and can stay after their host has left.
     """
     channel = snapshot.channels.get(guest.guest_channel_id or 0)
-    if channel is None or channel.creates_rooms:  # A lobby would give them another channel.
+    if channel is None or not allows_guests(snapshot, channel):
         return 0
     everyone = Member(guild_id=guest.guild_id, user_id=0, joined_at_ms=0)
-    for model in everyone, snapshot.members.get(guest.guest_host_id or 0):
-        if model is not None and not model.is_guest:
-            bits = resolve_permissions(snapshot, model, channel, _AFTER_TIMEOUTS)
-            if bits & _CONNECT:
-                return bits & GUEST_PERMISSIONS
-    return 0
+    bits = resolve_permissions(snapshot, everyone, channel, _AFTER_TIMEOUTS)
+    if host := snapshot.members.get(guest.guest_host_id or 0):
+        host_bits = resolve_permissions(snapshot, host, channel, _AFTER_TIMEOUTS)
+        bits = bits & host_bits if bits & _CONNECT else host_bits
+    return bits & GUEST_PERMISSIONS if bits & _CONNECT else 0
 
 
 def _is_admitted(snapshot: Snapshot, user_id: int, channel: Channel) -> bool:

@@ -213,7 +213,7 @@ async def create_channel_invite(scope: ChannelScope, body: InviteCreateForm) -> 
 
 def _check_guest_link(scope: ChannelScope, invite: Invite, body: InviteCreateForm) -> None:
     scope.require(GUEST_LINK_PERMISSIONS)
-    if not scope.runtime.settings.guest_links or not accepts_knocks(scope.channel):
+    if not scope.runtime.settings.guest_links or not accepts_knocks(scope.snapshot, scope.channel):
         raise ApiError(GUESTS_NOT_ALLOWED)
     if not 0 < invite.max_age_s <= MAX_GUEST_LINK_AGE_S:
         text = "A guest link must expire within 7 days."

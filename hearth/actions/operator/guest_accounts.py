@@ -9,7 +9,8 @@ from hearth.core.errors import ApiError
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Snapshot
 from hearth.core.operations import SYSTEM, operation
-from hearth.core.voice.guests import GuestVisit, allows_guests, host_sessions
+from hearth.core.permissions import allows_guests
+from hearth.core.voice.guests import GuestVisit, host_sessions
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import SystemUserScope
@@ -59,7 +60,7 @@ async def _end_if_due(runtime: Runtime, visit: GuestVisit) -> None:
 
 def _may_stay(runtime: Runtime, snapshot: Snapshot, guest: Member) -> bool:
     channel = snapshot.channels.get(guest.guest_channel_id or 0)
-    if not runtime.settings.guest_links or channel is None or not allows_guests(channel):
+    if not runtime.settings.guest_links or channel is None or not allows_guests(snapshot, channel):
         return False
     seen_at, now = runtime.voice.guests_seen_at, runtime.clock.now()
     if guest.user_id in snapshot.voice_states and host_sessions(snapshot, channel.id):

@@ -61,8 +61,11 @@ class GuestView:
         if reference and not self._is_new(reference.channel_id, reference.message_id):
             kind = MessageType.DEFAULT if message.type == MessageType.REPLY else message.type
             message = replace(message, reference=None, type=kind)
+        if interaction := message.interaction:  # Its target can be any member or message.
+            interaction = replace(interaction, target_id=None, trigger=None, original_id=None)
         message = replace(
             message,
+            interaction=interaction,
             mentions=tuple(filter(self.snapshot.members.__contains__, message.mentions)),
             mention_roles=(),
             mention_everyone=False,

@@ -30,7 +30,7 @@ def compare_readers(snapshot: Snapshot, channel: Channel, *, source: Channel) ->
         return bool(_access(snapshot, member, channel) & ~_access(snapshot, member, source))
 
     special_ids = {overwrite.id for overwrite in (*channel.overwrites, *source.overwrites)}
-    special_ids |= {guild.owner_id, *snapshot.integrations}
+    special_ids |= {guild.owner_id, *snapshot.integrations, *snapshot.guests}
     for user_id in special_ids:
         if member := snapshot.members.get(user_id):
             yield reads_more(member)

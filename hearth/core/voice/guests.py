@@ -6,11 +6,11 @@ from typing import Annotated, Any, Literal
 from msgspec import UNSET, Meta, Struct, UnsetType
 
 from hearth.core.events.base import USERS_ONLY_INTENT, Event, EventContext, event, guild_id_field
-from hearth.core.guilds.channels import Channel, ChannelType
+from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.display_names import name_limits
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Snapshot
-from hearth.core.permissions import P
+from hearth.core.permissions import P, allows_guests
 from hearth.core.users.usernames import skeleton
 
 GUEST_LINK_PERMISSIONS = P.CREATE_INSTANT_INVITE | P.CONNECT | P.INVITE_GUESTS
@@ -110,14 +110,10 @@ def host_sessions(snapshot: Snapshot, channel_id: int | None) -> frozenset[tuple
     )
 
 
-def allows_guests(channel: Channel) -> bool:
-    """Return whether guests may be in a channel. A lobby has no call, and guests state no age."""
-    return channel.type == ChannelType.GUILD_VOICE and not (channel.nsfw or channel.creates_rooms)
-
-
-def accepts_knocks(channel: Channel) -> bool:
+def accepts_knocks(snapshot: Snapshot, channel: Channel) -> bool:
     """Return whether new guests may enter. Only its creator can open a locked voice room."""
-    return allows_guests(channel) and not (channel.temporary and channel.temporary.locked)
+    is_locked = channel.temporary and channel.temporary.locked
+    return allows_guests(snapshot, channel) and not is_locked
 
 
 def name_shapes(names: str) -> list[str]:

@@ -78,7 +78,7 @@ def _admits_guests(runtime: Runtime, snapshot: Snapshot, link: Invite) -> bool:
     if not runtime.settings.guest_links or creator is None or channel is None:
         return False
     permissions = resolve_permissions(snapshot, creator, channel, runtime.wall_ms())
-    return accepts_knocks(channel) and not GUEST_LINK_PERMISSIONS & ~permissions
+    return accepts_knocks(snapshot, channel) and not GUEST_LINK_PERMISSIONS & ~permissions
 
 
 def has_lost_webhook(

@@ -1,31 +1,43 @@
 """A guest sees their channel, the people in its call, and its chat since their arrival."""
 
 import re
+from pathlib import Path
 from typing import Any
+from zipfile import ZipFile
 
 import pytest
+from msgspec.structs import replace
 
+from hearth.actions.imports.export_writer import write_guild_export
+from hearth.core.bots.interactions.message_metadata import InteractionRecord
 from hearth.core.errors import (
+    GUESTS_NOT_ALLOWED,
     INVALID_FORM,
     INVALID_STICKER,
     MISSING_ACCESS,
     MISSING_PERMISSIONS,
+    NOT_THE_AUTHOR,
     UNKNOWN_EMOJI,
     UNKNOWN_MEMBER,
     UNKNOWN_MESSAGE,
     ApiError,
 )
 from hearth.core.guilds.members import IS_GUEST
-from hearth.core.messages.events import MessageAck
+from hearth.core.guilds.readers import has_other_readers
+from hearth.core.messages.events import MessageAck, MessageCreate
 from hearth.core.messages.expressions.emojis import Emoji
 from hearth.core.messages.expressions.stickers import Sticker
+from hearth.core.messages.models import Message
+from hearth.core.operator.exports import ExportProgress
 from hearth.core.permissions import GUEST_PERMISSIONS, P, resolve_permissions
 from hearth.core.serialization import timestamp
 from hearth.net.gateway.arrivals import load_session
 from hearth.net.gateway.commands import handle_command
+from hearth.net.gateway.member_lists.rows import group_order
 from hearth.net.gateway.protocol import GatewayCommand
 from hearth.net.gateway.session_record import SavedSession
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarness
+from tests.support.actions.crashes import settle
 from tests.support.actions.listeners import Listener, open_hub
 
 
@@ -174,6 +186,24 @@ async def test_new_messages_bring_nothing_older_and_nothing_from_elsewhere(call:
     assert call.find_marks([pages, events]) == []
 
 
+async def test_a_bots_response_does_not_name_its_target(call: Call) -> None:
+    command = InteractionRecord(id=1, type=2, user_id=CAT, command_type=2, target_id=BOB)
+    submission = InteractionRecord(id=2, type=5, user_id=CAT, trigger=command, original_id=call.old)
+    for record in command, submission:
+        response = Message(
+            id=call.app.leader.make_id(),
+            channel_id=call.voice,
+            author_id=CAT,
+            type=0,
+            content="Done",
+            interaction=record,
+        )
+        call.hub.guilds[GUILD].guests[call.guest.session].route(MessageCreate(response))
+    events = call.guest.take()
+    assert len(events) == 2
+    assert call.find_marks(events) == []
+
+
 def reply_to(message_id: int, **more: int) -> dict[str, Any]:
     return {"content": "Hi", "message_reference": {"message_id": message_id, **more}}
 
@@ -297,9 +327,45 @@ async def test_in_a_private_channel_a_guest_has_no_more_than_the_host(call: Call
     assert call.guest.take() == []
 
 
-async def test_a_lobby_gives_a_guest_no_room(call: Call) -> None:
-    await call.do("update_channel", {"creates_rooms": True})
+async def test_in_an_open_channel_a_guest_has_no_more_than_the_host(call: Call) -> None:
+    await call.overwrite(CAT, deny=P.SPEAK | P.SEND_MESSAGES)
+    assert await call.permissions() == GUEST_PERMISSIONS & ~(P.SPEAK | P.SEND_MESSAGES)
+    assert (await call.app.snapshot()).voice_states[call.gus].suppress
+
+
+@pytest.mark.parametrize(("denied", "expected"), [(0, GUEST_PERMISSIONS), (P.CONNECT, 0)])
+async def test_only_an_open_channel_outlasts_the_host(
+    call: Call, denied: int, expected: int
+) -> None:
+    await call.overwrite(MODS, allow=P.CONNECT)
+    await call.overwrite(GUILD, allow=P.SPEAK, deny=denied)
+    await call.do("delete_guild_member", user_id=CAT)
+    assert await call.permissions() == expected
+
+
+@pytest.mark.parametrize("field", ["creates_rooms", "nsfw"])
+async def test_a_lobby_or_an_age_restriction_ends_access_at_once(call: Call, field: str) -> None:
+    await call.do("update_channel", {field: True})
     assert await call.permissions() == 0
+    assert call.gus not in (await call.app.snapshot()).voice_states
+
+
+async def test_an_age_restricted_guild_takes_no_guests(call: Call) -> None:
+    leader = call.app.leader
+    aggregate = await leader.load_aggregate(GUILD)
+    adult = replace((await call.app.snapshot()).required_guild, nsfw_level=3)
+    async with aggregate.call_state.lock:
+        await leader.commit(aggregate, save=[adult])
+    assert await call.refusal("create_channel_invite", {"flags": 1}, ANN) is GUESTS_NOT_ALLOWED
+    assert await call.permissions() == 0
+
+
+async def test_a_guest_cannot_edit_a_page_for_everyone(call: Call) -> None:
+    page = await call.say("Agenda", ANN)
+    shared = await call.do("put_page", {"role_ids": [GUILD]}, message_id=page)
+    edit = {"content": "Mine", "page_version_id": shared["page"]["version_id"]}
+    assert await call.refusal("update_message", edit, message_id=page) is NOT_THE_AUTHOR
+    await call.do("update_message", edit, BOB, message_id=page)
 
 
 async def test_timeouts_apply_and_verification_levels_do_not(call: Call) -> None:
@@ -343,6 +409,37 @@ async def test_members_see_a_guest_in_the_call_but_in_no_list(call: Call) -> Non
     ]
     assert [index for index, each in enumerate(lists) if str(call.gus) in str(each)] == []
     assert await call.app.leader.metadata.member_count(GUILD) == 3
+    (row,) = await call.app.leader.metadata.guilds_after(0, 1)
+    assert row.members == 3
     stored = await call.app.leader.metadata.load_snapshot(GUILD)
     assert stored is not None
     assert [*stored.guests] == [call.gus]
+
+
+async def test_a_guest_has_no_presence_and_no_row_in_the_sidebar(call: Call) -> None:
+    snapshot, runtime = await call.app.snapshot(), call.app.entry
+    for user_id, is_listed in (CAT, True), (call.gus, False):
+        member, user = snapshot.members[user_id], runtime.user(user_id)
+        assert bool(group_order(snapshot).key(member, user, online=True)) is is_listed
+        listener = call.guest if user.guest else Listener(call.hub, user_id, is_guest=False)
+        if not user.guest:
+            await listener.join(GUILD)
+        await call.hub.presences.announce(listener.session)
+    await settle(call.app)
+    assert [*(await call.app.snapshot()).presences] == [CAT]
+
+
+async def test_an_export_has_no_guests(call: Call, tmp_path: Path) -> None:
+    path = tmp_path / "export.zip"
+    await write_guild_export(call.app.leader, GUILD, path, ExportProgress())
+    with ZipFile(path) as archive:
+        text = b"".join(map(archive.read, archive.namelist())).decode()
+    assert str(CAT) in text
+    assert str(call.gus) not in text
+
+
+async def test_a_guest_counts_as_a_reader_of_what_is_moved_to_them(call: Call) -> None:
+    snapshot = await call.app.snapshot()
+    target, source = snapshot.channels[call.voice], snapshot.channels[TEXT]
+    assert has_other_readers(snapshot, target, source=source)
+    assert not has_other_readers(snapshot, snapshot.channels[call.other], source=source)

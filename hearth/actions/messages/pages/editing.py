@@ -26,6 +26,8 @@ def is_editor_request(scope: ChannelScope, message: Message, body: MessageFields
     """Return whether a role lets the caller make this edit to another user's page."""
     if message.page is None or scope.member is None or scope.caller.kind != "user":
         return False
+    if scope.member.is_guest:  # A page for @everyone is for members.
+        return False
     fields = {name for name, value in asdict(body).items() if value is not UNSET}
     return (
         fields <= _EDITOR_FIELDS

@@ -41,7 +41,7 @@ GUILD_ROW_COLUMNS = [
     "g.id",
     "g.name",
     "g.owner_id",
-    "(SELECT count(*) FROM members m WHERE m.guild_id = g.id)",
+    "(SELECT count(*) FROM members m WHERE m.guild_id = g.id AND m.guest_channel_id IS NULL)",
     "(SELECT count(*) FROM channels c WHERE c.guild_id = g.id AND c.archived = 0"  # noqa: S608
     f" AND c.type NOT BETWEEN 10 AND 12 AND NOT {is_hidden_sql('c.id')})",
     f"(SELECT count(*) {_FILES})",
