@@ -151,7 +151,8 @@ async def test_a_visitor_on_a_phone(
     await ann.hears()
     await visitor.page.reload()
     await shows(visitor, "You were removed from the call")
-    assert await visitor.page.evaluate(STORED) == []
+    # The invite's page opens the database for uploads, which a guest can't fill.
+    assert await visitor.page.evaluate(STORED) in ([], ["hearth-files"])
     await eye.look(visitor.page, "removed")
 
     await button(visitor.page, "Ask to join again").tap()
