@@ -24,7 +24,10 @@ function showReply(channelId: Id, reply: Reply): void {
 }
 
 export function setReplyingTo(channelId: Id, message: ReplyTarget | null, ping = true): void {
-  const reply = message && { message: { id: message.id, channel_id: message.channel_id, author: message.author, character: message.character }, ping };
+  const reply = message && {
+    message: { id: message.id, channel_id: message.channel_id, author: message.author, character: message.character },
+    ping,
+  };
   showReply(channelId, reply);
   keep(storagePrefix() + channelId, reply);
 }
