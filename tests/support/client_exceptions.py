@@ -215,6 +215,7 @@ ITEM_REMOVERS = {
     "views/community/welcome/Onboarding.tsx": "put_guilds_onboarding:prompts",
     "views/community/welcome/Rules.tsx": "update_member_verification:form_fields",
     "views/moderation/AutomodEditor.tsx": "update_auto_moderation_rule:actions",
+    "views/users/characters/CharacterDialog.tsx": "update_character:tags",
 }
 """Lists that an update replaces, by the file whose control removes one of their items."""
 

@@ -152,7 +152,7 @@ LEFT_OUT = {
 
 def list_declared() -> set[str]:
     """Return the dialogs and panels in the client's source. Each is a screen or is left out."""
-    dialogs = re.findall(r'\| \{ kind: "(\w+)"', (SOURCE / "parts/shell/dialogs.ts").read_text())
+    dialogs = re.findall(r'\| \{\s+kind: "(\w+)"', (SOURCE / "parts/shell/dialogs.ts").read_text())
     place = (SOURCE / "store/shell/place.ts").read_text()
     (panel_type,) = re.findall(r'setPanel\] = createLayoutSignal<"none"(.*?)>', place)
     panels = re.findall(r"\w+", panel_type)
