@@ -30,7 +30,7 @@ const isRefused = (tex: string) => REFUSED.test(tex) || UNBOUNDED.test(tex);
 /** Return a built-in macro whose result passes the same checks as a formula. */
 const checkedMacro = (name: string) => (expander: Expander) => {
   const tex = expander.macros.builtins[name]?.(expander) ?? "";
-  if (tex.length > MAX_EXPANSION_LENGTH || isRefused(tex) || /#[\d#]/.test(tex)) throw new RangeError("Refused macro");
+  if (tex.length > MAX_EXPANSION_LENGTH || isRefused(tex) || /#[\d#]/.test(tex)) throw new RangeError(name);
   return tex;
 };
 
