@@ -460,3 +460,12 @@ async def test_a_restored_event_remembers_who_cant_go(app: AppHarness) -> None:
     assert await sent_reminders(app) == []
     await undo(app, user_id=str(ANN))
     assert (await read(app, at))["declined_count"] == 1
+
+
+async def test_whoever_declined_one_date_is_told_when_the_series_moves(app: AppHarness) -> None:
+    at = await plan(app, recurrence_rule=DAILY)
+    await answer_second_date(app, at, BOB, response=0)
+    await app.call(UPDATE, ANN, {"entity_metadata": {"location": "Beach"}}, **at)
+    assert await sent_reminders(app) == []
+    await app.call(UPDATE, ANN, {"scheduled_start_time": time(60)}, **at)
+    assert [who for who, _ in await sent_reminders(app)] == [BOB]

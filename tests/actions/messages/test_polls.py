@@ -381,7 +381,12 @@ async def test_non_voters_are_only_those_who_can_see_the_poll(app: AppHarness) -
         place = {"channel_id": HIDDEN, "overwrite_id": user_id}
         await app.call("set_channel_permission_overwrite", ANN, body, **place)
     assert await non_voters(app, hidden) == await non_voters(app, in_public) == [ANN, BOB]
+    with pytest.raises(ApiError):
+        await app.call("list_poll_non_voters", CAT, **hidden)
     private = await app.call("create_thread", BOB, {"name": "b", "type": 12}, channel_id=TEXT)
+    own = await app.call("create_message", BOB, {"poll": question()}, channel_id=int(private["id"]))
+    looked_into = {"channel_id": int(private["id"]), "message_id": int(own["id"])}
+    assert await non_voters(app, looked_into) == [BOB]
     await app.call("add_thread_member", BOB, channel_id=int(private["id"]), user_id=ANN)
     in_private = await ask_in(app, private["id"])
     assert await non_voters(app, in_private) == [ANN, BOB]
@@ -397,6 +402,16 @@ async def test_a_large_audience_is_not_listed(
 ) -> None:
     monkeypatch.setattr(votes, "MAX_POLL_AUDIENCE", limit)
     assert await non_voters(app, await ask(app)) == expected
+
+
+async def test_in_a_voice_channel_non_voters_need_connect(app: AppHarness) -> None:
+    overwrite = {"id": BOB, "type": 1, "deny": P.CONNECT}
+    body = {"name": "a", "type": 2, "permission_overwrites": [overwrite]}
+    room = await app.call("create_guild_channel", ANN, body, guild_id=GUILD)
+    at: Any = await ask_in(app, room["id"])
+    assert await non_voters(app, at) == [ANN, CAT]
+    with pytest.raises(ApiError):
+        await app.call("list_poll_non_voters", BOB, **at)
 
 
 async def test_guests_are_not_listed_as_non_voters(app: AppHarness) -> None:

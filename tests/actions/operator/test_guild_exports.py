@@ -7,6 +7,7 @@ import shutil
 import zipfile
 from collections.abc import AsyncIterator
 from functools import partial
+from itertools import product
 from pathlib import Path
 from typing import Any
 
@@ -113,10 +114,11 @@ async def lively(app: AppHarness) -> int:
     voice = {"flags": 1 << 13, "attachments": [{"id": 0, "duration_secs": 2, "waveform": "AAEC"}]}
     await run("create_message", voice, uploads=await upload(app, "v.ogg", opus()), **in_channel)
     answers = [{"poll_media": {"text": text}} for text in ("Tea", "Coffee")]
-    for question in ("Open?", "Over?"):
-        request = {"poll": {"question": {"text": question}, "answers": answers, "duration": 768}}
+    for question, chosen in product(("Open?", "Over?"), ([2], [1, 2])):
+        form = {"question": {"text": question}, "answers": answers, "duration": 768}
+        request = {"poll": form | {"allow_multiselect": len(chosen) > 1}}
         poll = await make("create_message", request, **in_channel)
-        await run("create_poll_vote", {"answer_ids": [2]}, BOB, message_id=poll, **in_channel)
+        await run("create_poll_vote", {"answer_ids": chosen}, BOB, message_id=poll, **in_channel)
         if question == "Over?":
             await run("poll_expire", message_id=poll, **in_channel)
     hook = await run(

@@ -39,6 +39,7 @@ from hearth.net.gateway.session_record import SavedSession
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarness
 from tests.support.actions.crashes import settle
 from tests.support.actions.listeners import Listener, open_hub
+from tests.support.actions.messages import question
 
 
 class Call:
@@ -202,6 +203,18 @@ async def test_a_bots_response_does_not_name_its_target(call: Call) -> None:
     events = call.guest.take()
     assert len(events) == 2
     assert call.find_marks(events) == []
+
+
+async def test_a_poll_shows_its_final_counts_and_no_voter(call: Call) -> None:
+    body = {"poll": question(allow_multiselect=True)}
+    poll = int((await call.do("create_message", body, CAT))["id"])
+    await call.do("create_poll_vote", {"answer_ids": [1, 2]}, BOB, message_id=poll)
+    await call.do("poll_expire", who=CAT, message_id=poll)
+    events = call.guest.take()
+    assert [name for name, _ in events] == ["MESSAGE_CREATE", "MESSAGE_UPDATE"]
+    assert events[1][1]["poll"]["results"]["voter_count"] == 1
+    assert call.find_marks([events, await call.read()]) == []
+    assert await call.refusal("create_message", body) is MISSING_PERMISSIONS
 
 
 def reply_to(message_id: int, **more: int) -> dict[str, Any]:

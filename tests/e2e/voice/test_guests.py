@@ -5,6 +5,7 @@ from collections.abc import Callable
 
 from playwright.async_api import Browser, Locator, Page, Response, expect
 
+from tests.support.actions.messages import question
 from tests.support.e2e.accessibility import Inspector
 from tests.support.e2e.browser import wait_for_history
 from tests.support.e2e.calls import MEDIA, Speaker, shared_code
@@ -121,6 +122,17 @@ async def stay_as_member(visitor: Speaker, ann: Speaker, eye: Inspector, invite:
     await expect(ann.page.get_by_text("Guest", exact=True)).to_have_count(0)
 
 
+async def watch_a_poll(visitor: Speaker, owner: Client, channel_id: str) -> None:
+    path, body = f"/channels/{channel_id}", {"poll": question(allow_multiselect=True)}
+    poll_id = (await owner.post(f"{path}/messages", body)).body["id"]
+    await owner.put(f"{path}/polls/{poll_id}/answers/@me", {"answer_ids": [1]})
+    poll = visitor.page.get_by_role("group", name=body["poll"]["question"]["text"])
+    await expect(poll).to_contain_text("Only members can vote")
+    await expect(poll.get_by_role("button", disabled=False)).to_have_count(0)
+    await owner.post(f"{path}/polls/{poll_id}/expire", {})
+    await expect(poll).to_contain_text("1 of 1 voter")
+
+
 async def test_a_visitor_on_a_phone(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
@@ -142,6 +154,7 @@ async def test_a_visitor_on_a_phone(
     await visitor.page.goto(link)
     await wait_and_enter(visitor, ann, eye)
     await chat_and_choose_devices(visitor, ann, eye)
+    await watch_a_poll(visitor, owner, channels[2])
     await visitor.page.reload()
     await visitor.hears(440)
     await ann.hears(660)

@@ -131,6 +131,12 @@ add("list_message_reactions_by_emoji popular", message_id="{popular_message}")
 add("add_my_message_reaction popular", message_id="{popular_message}")
 add("delete_message popular", message_id="{popular_message}")
 add("get_answer_voters popular", message_id="{popular_poll}")
+add("list_poll_non_voters popular", message_id="{popular_poll}")
+add(
+    "list_poll_non_voters private",
+    channel_id="{private_poll.channel_id}",
+    message_id="{private_poll}",
+)
 add("create_poll_vote popular", message_id="{popular_poll}")
 add("guild_search no match", query={"content": NO_MATCH}, given="indexed")
 

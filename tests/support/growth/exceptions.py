@@ -30,7 +30,9 @@ LINEAR = {
         prune_guild, update_member_verification, get_raid_protection, update_raid_protection,
         list_raid_queue, decide_raid_queue
     """,
-    "It compares who can read two channels, for each set of roles.": "move_messages",
+    "It works out who can read a channel, for each set of roles.": """
+        move_messages, list_poll_non_voters
+    """,
     "It compares names. An index of them would cost every community memory.": """
         search_guild_members no match, request_guild_members no match, look_up_search_users,
         find_accounts no match, search_my_guilds_members no match, search_my_guilds_members query,

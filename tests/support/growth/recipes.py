@@ -17,6 +17,7 @@ from tests.support.sweeps.recipes import (
     IN_VOICE,
     LATER,
     NAMED,
+    POLL,
     RECIPES,
     TEXT,
     after,
@@ -91,11 +92,23 @@ async def next_month(tenant: Tenant) -> int:
     return 0
 
 
+async def private_poll(tenant: Tenant) -> Any:
+    """Post a poll in a channel that only `user` and administrators can see."""
+    overwrites = [
+        {"id": "{guild}", "type": 0, "deny": str(int(P.VIEW_CHANNEL))},
+        {"id": "{user}", "type": 1, "allow": str(int(P.VIEW_CHANNEL))},
+    ]
+    body = NAMED | {"permission_overwrites": overwrites}
+    channel = await tenant.call("create_guild_channel", body)
+    return await tenant.call("create_message", {"poll": POLL}, channel_id=channel["id"])
+
+
 GROWTH_RECIPES = {
     **RECIPES,
     **ACCOUNT_RECIPES,
     "moderator": moderator,
     "next_month": next_month,
+    "private_poll": private_poll,
     "abandoned_channel": abandoned_channel,
     "greeting": result("put_guild_greeting", {"text": "Hi", "channel_id": "{channel}"}),
     "greeting_dm": result("put_guild_greeting", {"text": "Hi"}),

@@ -49,9 +49,10 @@ async def build_change_reminders(
         return []
     user_ids = await _attendee_ids(scope, before, occurrence_id=0)
     rsvps = await scope.runtime.metadata.occurrence_attendances(before.id)
-    user_ids |= {rsvp.user_id for rsvp in rsvps if rsvp.attends}
-    if is_moved and after is not None and after.status != CANCELED:
-        # Those who couldn't go may be free at the new time.
+    # Those who couldn't go may be free at the new time.
+    has_new_time = is_moved and after is not None and after.status != CANCELED
+    user_ids |= {rsvp.user_id for rsvp in rsvps if rsvp.attends or has_new_time}
+    if has_new_time:
         user_ids |= await _attendee_ids(scope, before, occurrence_id=0, attends=False)
     return await _build(scope, after or before, user_ids - {scope.caller.user_id}, wording)
 

@@ -4,6 +4,7 @@ import { texts } from "./index.ts";
 export const polls = texts("polls", {
   one: "Select one answer",
   several: "Select one or more answers",
+  membersOnly: "Only members can vote",
   ended: "Poll ended",
   ends: "Ends {time}",
   votes: { one: "{count} vote", other: "{count} votes" },

@@ -3,6 +3,7 @@ import { createMemo, createSignal, createUniqueId, Index, type JSX, Show } from 
 import { vote } from "../../../actions/messages/polls.ts";
 import { myAnswers, type Poll as PollObject } from "../../../core/messages/polls.ts";
 import { answerMs } from "../../../core/messages/pollTimes.ts";
+import { isGuestPage } from "../../../core/shell/storage.ts";
 import { full, stampWithin, timeZone } from "../../../core/time/time.ts";
 import type { Message } from "../../../core/api/types.ts";
 import { polls as text } from "../../../i18n/polls.ts";
@@ -27,9 +28,12 @@ export default function Poll(props: { message: Message }): JSX.Element {
   const voters = () => poll().results?.voter_count;
   const hasTimes = createMemo(() => poll().answers.some((one) => answerMs(one.poll_media.text)));
   const mine = () => myAnswers(poll());
-  const decided = () => ended() || mine().length > 0;
+  const canVote = () => !ended() && !isGuestPage;
+  // Guests don't hear of votes, so only the final counts are right on their page.
+  const decided = () => (isGuestPage ? Boolean(poll().results?.is_finalized) : ended() || mine().length > 0);
+  const hint = () => (isGuestPage ? text.membersOnly : poll().allow_multiselect ? text.several : text.one);
   const choose = (answer: number) => {
-    if (ended()) return;
+    if (!canVote()) return;
     const others = poll().allow_multiselect ? mine().filter((one) => one !== answer) : [];
     void attempt(() => vote(props.message, mine().includes(answer) ? others : [...others, answer]));
   };
@@ -39,20 +43,20 @@ export default function Poll(props: { message: Message }): JSX.Element {
         <EmojiText text={poll().question.text} />
       </p>
       <Show when={!ended()}>
-        <p class="soft small">{poll().allow_multiselect ? text.several : text.one}</p>
+        <p class="soft small">{hint()}</p>
       </Show>
       <Index each={poll().answers}>
         {(answer) => {
           const count = () => counts().find((one) => one.id === answer().answer_id)?.count ?? 0;
           const percent = () => Math.round((100 * count()) / (voters() || total() || 1));
           const chosen = () => mine().includes(answer().answer_id);
-          const leads = () => ended() && count() > 0 && counts().every((one) => one.count <= count());
+          const leads = () => ended() && decided() && count() > 0 && counts().every((one) => one.count <= count());
           return (
             <button
               type="button"
               class={styles.answer}
               aria-pressed={chosen()}
-              aria-disabled={ended()}
+              aria-disabled={!canVote()}
               data-leads={leads() || undefined}
               style={{ "--share": `${decided() || peeking() ? percent() : 0}%` }}
               onClick={() => choose(answer().answer_id)}
@@ -91,13 +95,15 @@ export default function Poll(props: { message: Message }): JSX.Element {
         <p class="soft small">{text.zone({ zone: timeZone().replaceAll("_", " ") })}</p>
       </Show>
       <p class={styles.foot}>
-        <button type="button" aria-haspopup="dialog" onClick={() => openDialog({ kind: "voters", message: props.message })}>
-          {voters() === undefined ? text.votes({ count: total() }) : text.people({ count: voters() ?? 0 })}
-        </button>
+        <Show when={!isGuestPage}>
+          <button type="button" aria-haspopup="dialog" onClick={() => openDialog({ kind: "voters", message: props.message })}>
+            {voters() === undefined ? text.votes({ count: total() }) : text.people({ count: voters() ?? 0 })}
+          </button>
+        </Show>
         <span class="grow" title={full(endsMs())}>
           {ended() ? text.ended : text.ends({ time: stampWithin(endsMs(), today()) })}
         </span>
-        <Show when={!decided()}>
+        <Show when={!decided() && !isGuestPage}>
           <button type="button" onClick={() => setPeeking(!peeking())}>
             {peeking() ? text.hide : text.results}
           </button>
