@@ -29,6 +29,7 @@ from hearth.actions.notifications import saved_messages, service
 from hearth.actions.notifications.email_digests import run_digests
 from hearth.actions.operator import expiry_alerts
 from hearth.actions.operator.account_deletion import finish_deletions
+from hearth.actions.operator.character_erasure import erase_characters
 from hearth.actions.operator.clock_corrections import move_deadlines
 from hearth.actions.operator.copy_cleanup import clean_old_copies
 from hearth.actions.operator.dm_reports import update_report_alert
@@ -158,6 +159,7 @@ LOG_JOBS = (
     Job("orphaned-messages", _PROCESS, scan_for_orphans),
     Job("channel-purges", _PARTITIONS, resume_purges, HOUR_S),
     Job("account-purges", _COORDINATOR, finish_deletions),
+    Job("character-erasure", _COORDINATOR, erase_characters, HOUR_S),
     Job("ban-sweeps", _PARTITIONS, recover=resume_ban_sweeps),
     Job("temporary-members", _PARTITIONS, delay_s=RETURN_GRACE_S,
         recover=remove_temporary_members),

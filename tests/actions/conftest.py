@@ -37,6 +37,7 @@ POSTGRES_FILES = {
     "tests/actions/bots/test_commands.py",
     "tests/actions/console/test_pages.py",
     "tests/actions/moderation/test_members.py",
+    "tests/actions/messages/test_characters.py",
     "tests/actions/messages/test_erasure.py",
     "tests/actions/messages/test_mentions.py",
     "tests/actions/messages/test_pages.py",

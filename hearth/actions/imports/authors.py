@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
+from hearth.actions.messages.characters import mark_character_authors
 from hearth.actions.messages.files.assets import MAX_ASSET_BYTES, as_chunks, asset_type
 from hearth.core.caches import BoundedDict
 from hearth.core.commits import Commit, Entity
@@ -203,11 +204,10 @@ class AuthorImporter:
             claims = await metadata.get_claims(self._guild_id, user_ids)
             claimers = {claim.author_id: claim.user_id for claim in claims}
             remaining = [message for message in messages if message.author_id not in erased]
-            yield (
-                [authors.reattribute(other, claimers) for other in remaining]
-                if claimers
-                else remaining
-            )
+            if claimers:
+                remaining = [authors.reattribute(other, claimers) for other in remaining]
+            await mark_character_authors(self._runtime, remaining)
+            yield remaining
 
     async def _upsert(
         self, users: Sequence[ForeignUser], members: Mapping[int, ForeignMember] | None = None

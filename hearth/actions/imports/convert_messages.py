@@ -156,7 +156,8 @@ async def _convert_supported(
         wall_ms=runtime.wall_ms(),
         losses=losses,
     )
-    result, copier = ConvertedPage(marks=builder.marks), _MediaCopier(converter, snapshot, channel)
+    result = ConvertedPage(marks=builder.marks)
+    copier = _MediaCopier(converter, snapshot, channel, user_ids)
     importable = [
         message
         for message in foreign
@@ -257,9 +258,15 @@ def build_rows(message: Message) -> list[Entity]:
 class _MediaCopier:
     """Copies the media referenced by a page of messages, avoiding ID conflicts."""
 
-    def __init__(self, converter: ImportConverter, snapshot: Snapshot, channel: Channel) -> None:
+    def __init__(
+        self,
+        converter: ImportConverter,
+        snapshot: Snapshot,
+        channel: Channel,
+        user_ids: Mapping[int, int],
+    ) -> None:
         self._converter, self._losses = converter, converter.losses
-        self._snapshot, self._channel = snapshot, channel
+        self._snapshot, self._channel, self._user_ids = snapshot, channel, user_ids
         self._file_ids: set[int] = set()
         self._webhook_ids: dict[int, int] = {}
         self._avatars: dict[tuple[int, str | None], str | None] = {}
@@ -315,7 +322,8 @@ class _MediaCopier:
             application_id = await self._allocate_webhook_id(foreign.application_id)
             parts.via = WebhookOrigin(application_id, application_id)
         if foreign.character is not None and parts.via is None:
-            parts.character = await self._build_character(foreign.character)
+            author_id = self._user_ids[foreign.author.id]
+            parts.character = await self._build_character(foreign.character, author_id)
         await self._copy_emojis(foreign)
         return parts
 
@@ -451,12 +459,19 @@ class _MediaCopier:
         name = self._losses.clean_name(author.username or author.global_name, 80, "Webhook")
         return WebhookOrigin(id, name=name, avatar=await self._get_avatar(id, author, name))
 
-    async def _build_character(self, foreign: ForeignUser) -> PostedCharacter | None:
+    async def _build_character(
+        self, foreign: ForeignUser, author_id: int
+    ) -> PostedCharacter | None:
         name = self._losses.clean_name(foreign.username, MAX_CHARACTER_NAME_LENGTH, "")
-        if not name or is_reserved_name(name):
+        (author,) = await self._converter.runtime.metadata.users([author_id])
+        if not name or is_reserved_name(name) or author.is_anonymized:
             return None
-        id = await self._allocate_webhook_id(foreign.id)
-        return PostedCharacter(id, name, await self._get_avatar(id, foreign, name))
+        # The original may be on this server too, and must not share its avatars with the copy.
+        id = derive_id(self._converter.guild_id, foreign.id, author_id)
+        character = PostedCharacter(id, name, await self._get_avatar(id, foreign, name))
+        if (asset := self.assets.get(character.avatar_path)) is not None:
+            self.assets[asset.path] = replace(asset, guild_id=None, user_id=author_id)
+        return character
 
     async def _get_avatar(self, id: int, author: ForeignUser, name: str) -> str | None:
         url = author.avatar_url

@@ -53,7 +53,7 @@ async def screen_message(
     old = set(message_parts(before)) if before else ()
     submission = Submission(part for part in message_parts(message) if part not in old)
     scope.automod_matches = await _screen(
-        scope, scope.channel, submission, MESSAGE_BLOCKED, edit=bool(before)
+        scope, ViolationLocation(scope.channel), submission, MESSAGE_BLOCKED, edit=bool(before)
     )
     if isinstance(scope, MessageScope) and scope.version != scope.aggregate.version:
         _reauthorize(scope)
@@ -83,39 +83,37 @@ async def screen_texts(
     """
     if scope.snapshot.automod_rules:
         new = [text for text in texts if isinstance(text, str) and text not in old]
+        location = ViolationLocation(channel)
         violations = await _screen(
-            scope, channel, Submission.from_texts(*new), TITLE_BLOCKED, edit=True
+            scope, location, Submission.from_texts(*new), TITLE_BLOCKED, edit=True
         )
         if violations and not is_repeat(("automod actions", *new)):
-            location = ViolationLocation(channel)
             await execute_actions(scope, scope.caller.user_id, violations, location)
 
 
 async def screen_character_name(scope: ChannelScope, name: str) -> None:
     """Raise 200001 if a rule for messages or for profiles blocks the name of a character."""
-    await screen_texts(scope, scope.channel, name)
-    violation = scope.member and await find_profile_violation(
-        scope, replace(scope.member, nick=name)
-    )
-    if violation is None:
-        return
-    # The member's own profile is fine, so only this message is blocked.
-    actions = tuple(
-        replace(action, type=ActionType.BLOCK_MESSAGE)
-        if action.type == ActionType.BLOCK_INTERACTION
-        else action
-        for action in violation.rule.actions
-    )
-    violations = [replace(violation, rule=replace(violation.rule, actions=actions))]
-    await _reject_if_blocked(scope, scope.channel, violations, TITLE_BLOCKED)
-    if not is_repeat(("character name", name)):
-        location = ViolationLocation(scope.channel)
+    location = ViolationLocation(scope.channel, is_name=True)
+    submission = Submission.from_texts(name)
+    violations = [*await _screen(scope, location, submission, TITLE_BLOCKED, edit=True)]
+    member = scope.member and replace(scope.member, nick=name)
+    if member and (violation := await find_profile_violation(scope, member)):
+        # The member's own profile is fine, so only this message is blocked.
+        actions = tuple(
+            replace(action, type=ActionType.BLOCK_MESSAGE)
+            if action.type == ActionType.BLOCK_INTERACTION
+            else action
+            for action in violation.rule.actions
+        )
+        violations.append(replace(violation, rule=replace(violation.rule, actions=actions)))
+        await _reject_if_blocked(scope, location, violations, TITLE_BLOCKED)
+    if violations and not is_repeat(("character name", name)):
         await execute_actions(scope, scope.caller.user_id, violations, location)
 
 
 async def _screen(
     scope: GuildScope,
-    channel: Channel | None,
+    location: ViolationLocation,
     submission: Submission,
     error: ErrorSpec,
     *,
@@ -123,22 +121,25 @@ async def _screen(
 ) -> Sequence[Violation]:
     """Return a submission's violations. If one blocks it, run all actions and raise."""
     try:
-        violations = await _find_violations(scope, channel, submission, edit=edit)
+        violations = await _find_violations(scope, location.channel, submission, edit=edit)
     except BudgetExceededError:
         text = "AutoMod can't finish checking this text. Shorten it, and try again."
         raise ApiError(error, {"message": text}) from None
     if violations:
-        await _reject_if_blocked(scope, channel, violations, error)
+        await _reject_if_blocked(scope, location, violations, error)
     return violations
 
 
 async def _reject_if_blocked(
-    scope: GuildScope, channel: Channel | None, violations: Sequence[Violation], error: ErrorSpec
+    scope: GuildScope,
+    location: ViolationLocation,
+    violations: Sequence[Violation],
+    error: ErrorSpec,
 ) -> None:
     for violation in violations:
         if (block := violation.rule.find_action(ActionType.BLOCK_MESSAGE)) is not None:
             await execute_actions(
-                scope, scope.caller.user_id, violations, ViolationLocation(channel, blocked=True)
+                scope, scope.caller.user_id, violations, replace(location, blocked=True)
             )
             timeouts = (violation.rule.find_action(ActionType.TIMEOUT) for violation in violations)
             details = {

@@ -67,6 +67,8 @@ class ViolationLocation(Struct, frozen=True, gc=False):
     message_id: int | None = None
     blocked: bool = False
     edited_at_ms: int = 0
+    is_name: bool = False
+    """Whether the text is a character's name. Its alert is erased like one about a profile."""
 
     @property
     def channel_id(self) -> int | None:
@@ -269,7 +271,7 @@ async def _post_alert(scope: GuildScope, pending: PendingAction) -> int:
     }
     if quoted:
         fields |= {
-            "channel_id": location and location.channel_id,
+            "channel_id": location and not location.is_name and location.channel_id,
             "flagged_message_id": location and location.message_id,
             "keyword": match.keyword,
             "keyword_matched_content": match.content,

@@ -1,13 +1,16 @@
 """Posting as a character."""
 
+from collections.abc import Iterable
+
 from msgspec.structs import replace
 
 from hearth.actions.messages.automod import screen_character_name
 from hearth.core.errors import invalid_form
-from hearth.core.messages.characters import PostedCharacter
-from hearth.core.messages.models import MessageCreateForm
+from hearth.core.messages.characters import CHARACTER_USER_MARKER, PostedCharacter
+from hearth.core.messages.models import Message, MessageCreateForm
 from hearth.core.messages.scheduled.models import ScheduledForm
 from hearth.core.permissions import P
+from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import ChannelScope
 
 
@@ -32,6 +35,7 @@ async def _freeze(scope: ChannelScope, character_id: int) -> PostedCharacter:
     if character is None:
         text = "This character doesn't exist. Choose another one."
         raise invalid_form((("character_id",), "CHARACTER_UNKNOWN", text))
+    await _mark_user(scope.runtime, character.user_id)
     posted = PostedCharacter(character.id, character.name, character.avatar)
     if posted.avatar is None or await metadata.asset(posted.avatar_path) is not None:
         return posted
@@ -40,3 +44,15 @@ async def _freeze(scope: ChannelScope, character_id: int) -> PostedCharacter:
         return PostedCharacter(character.id, character.name)
     await scope.runtime.write([replace(current, path=posted.avatar_path)])
     return posted
+
+
+async def mark_character_authors(runtime: Runtime, messages: Iterable[Message]) -> None:
+    """Let erasure find the characters of messages that are about to be imported or reassigned."""
+    for user_id in {message.author_id for message in messages if message.character}:
+        await _mark_user(runtime, user_id)
+
+
+async def _mark_user(runtime: Runtime, user_id: int) -> None:
+    marker = f"{CHARACTER_USER_MARKER}{user_id}"
+    if not await runtime.metadata.cursor(marker):
+        await runtime.metadata.set_cursors({marker: 1})

@@ -12,7 +12,7 @@ from hearth.core.errors import MISSING_ACCESS, ApiError
 from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.member_table import copy_members
 from hearth.core.guilds.members import Member
-from hearth.core.messages.models import USER_MESSAGE_TYPES, Message
+from hearth.core.messages.models import USER_MESSAGE_TYPES, Message, shown_character
 from hearth.core.moderation.automod.budget import BudgetExceededError
 from hearth.core.moderation.automod.keywords import AutomodMatch, KeywordMatcher
 from hearth.core.moderation.automod.models import (
@@ -36,7 +36,7 @@ from hearth.core.moderation.automod.submission import Submission
 from hearth.core.operations import operation
 from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
-from hearth.core.text.message_parts import message_parts
+from hearth.core.text.message_parts import TextPart, message_parts
 from hearth.core.users.models import User, user_object
 from hearth.runtime.scopes import GuildScope
 from hearth.runtime.state.automod import automod_threads, match_in_thread
@@ -89,11 +89,13 @@ async def _scan_messages(
         )
         if message.via is not None or message.type not in USER_MESSAGE_TYPES:
             continue
-        if not is_subject_to_automod(
-            snapshot, member, scope.aggregate.user(member.user_id), wall_ms
-        ):
+        user = scope.aggregate.user(member.user_id)
+        if not is_subject_to_automod(snapshot, member, user, wall_ms):
             continue
-        submission = Submission(message_parts(message))
+        parts = [*message_parts(message)]
+        if matcher is not None and (character := shown_character(message, user)):
+            parts.append(TextPart("text", character.name))
+        submission = Submission(parts)
         if is_exempt(rule, member, channel_ancestry(snapshot, channels[message.channel_id])):
             continue
         post = AutomodPost(

@@ -200,10 +200,12 @@ def _quote_message(scope: GuildScope, message: Message) -> QuotedMessage:
     user = display_author(message, scope.aggregate.user(message.writer_id))
     member = scope.snapshot.members.get(user.id)
     name = (member and member.nick) or user.global_name or user_object(user).username
+    if message.writer_id == message.author_id:  # A page's editor didn't choose its character.
+        name = name_with_character(name, message, user)
     return QuotedMessage(
         id=message.id,
         author_id=message.writer_id,
-        author_name=name_with_character(name, message, user),
+        author_name=name,
         content=authored_text(message),
         files=(
             *(attachment.filename for attachment in message.attachments),

@@ -48,7 +48,7 @@ from hearth.util.fair_queue import FairQueue
 PATH = "/users/@me/characters"
 
 AVATAR_SIZE_PX = 256
-"""Avatars are shrunk, because one that was posted stays as long as the account."""
+"""Avatars are shrunk, because one that was posted stays as long as its character."""
 
 _downloads = FairQueue(8, per_person=1)
 
@@ -100,11 +100,12 @@ async def update_character(
     "DELETE", f"{PATH}/{{character_id}}", rate=Rate(120, per=60), lock="call", extension=True
 )
 async def delete_character(scope: HumanScope, character_id: int) -> None:
-    """Delete a character. Its messages keep their name and avatar."""
+    """Delete a character and all avatars that it has had. Its messages keep their name."""
     character = await _require_character(scope, character_id)
-    avatar = await _prepare_avatar(scope, character, None)
+    owned = await scope.runtime.metadata.character_avatars(character.user_id)
+    avatars = [each for each in owned if f"{each.path}/".startswith(f"{character.avatar_path}/")]
     events = [UserCharactersUpdate(character.user_id, character.id, None)]
-    await scope.runtime.commit(scope.aggregate, delete=[character, *avatar.delete], events=events)
+    await scope.runtime.commit(scope.aggregate, delete=[character, *avatars], events=events)
 
 
 async def _require_character(scope: HumanScope, character_id: int) -> Character:

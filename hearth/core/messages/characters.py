@@ -17,6 +17,9 @@ MAX_CHARACTER_NAME_LENGTH = 80
 MAX_CHARACTER_TAGS = 10
 MAX_TAG_PART_LENGTH = 100
 
+CHARACTER_USER_MARKER = "character_user/"
+"""Marks a user whose messages may have a character. Only their deletion needs a scan of the log."""
+
 _RESERVED_NAMES = frozenset(map(skeleton, ("system", "hearth", "automod", "deleteduser")))
 
 _TagPart = Annotated[str, Meta(max_length=MAX_TAG_PART_LENGTH)]
@@ -59,7 +62,7 @@ class PostedCharacter(Struct, frozen=True, gc=False, array_like=True):
 
     @property
     def avatar_path(self) -> str:
-        """The path of the avatar's `Asset`, which stays until the account is deleted."""
+        """The path of the avatar's `Asset`, which stays until the character is deleted."""
         return f"avatars/{self.id}/{self.avatar}"
 
 

@@ -402,8 +402,8 @@ def display_author(message: Message, user: User) -> User:
 
 
 def shown_character(message: Message, author: User) -> PostedCharacter | None:
-    """Return a message's character. It could identify a deleted author, so theirs is hidden."""
-    if message.character is None or author.is_deleted or author.imported_name == "deleted_user":
+    """Return a message's character. A deleted author's is hidden until a job has erased it."""
+    if message.character is None or author.is_anonymized:
         return None
     return message.character
 

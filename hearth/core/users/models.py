@@ -38,6 +38,11 @@ class User(Struct, frozen=True, gc=False, cache_hash=True, kw_only=True):
         """Whether this is what remains of a deleted account."""
         return self.username == deleted_username(self.id)
 
+    @property
+    def is_anonymized(self) -> bool:
+        """Whether this is a deleted account, or an imported author who requested deletion."""
+        return self.is_deleted or self.imported_name == "deleted_user"
+
 
 def deleted_username(user_id: int) -> str:
     """Return the name of a deleted account. Nobody can choose such a name."""

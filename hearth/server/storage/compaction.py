@@ -19,6 +19,7 @@ from hearth.actions.messages.indexing.lifecycle import maintain_shards
 from hearth.actions.moderation.undo.expiry import erase_expired
 from hearth.actions.operator.account_deletion import finish_deletions
 from hearth.actions.operator.alerts import clear_alert, raise_alert
+from hearth.actions.operator.character_erasure import erase_characters
 from hearth.actions.webhooks import crossposts
 from hearth.config import Config
 from hearth.core.backups.local import LOCAL_BACKUPS_DIR
@@ -141,6 +142,7 @@ async def finish_pending(runtime: Runtime) -> None:
     """Complete the deletions that are still queued for background jobs of this leader."""
     if runtime.partitions.coordinating.is_set():
         await finish_deletions(runtime)
+        await erase_characters(runtime)
     await sweep_all(runtime)
     await erase_expired(runtime)
     await finish_purges(runtime)

@@ -67,6 +67,20 @@ async def test_a_bot_leaves_them_unchanged_in_overwrites(app: AppHarness) -> Non
     assert locked == (P.USE_CHARACTERS, P.SEND_MESSAGES | P.INVITE_GUESTS)
 
 
+@pytest.mark.usefixtures("bot_role")
+async def test_a_bots_new_community_lacks_them(app: AppHarness) -> None:
+    overwrite = {"id": "0", "type": 0, "allow": str(HEARTH_PERMISSIONS | P.SPEAK)}
+    body = {
+        "name": "Made",
+        "roles": [{"id": 0, "permissions": str(EVERY_BIT)}],
+        "channels": [{"name": "talk", "permission_overwrites": [overwrite]}],
+    }
+    guild = await app.call("create_my_guild", APP, body)
+    assert int(guild["roles"][0]["permissions"]) == DISCORD_PERMISSIONS
+    (channel,) = await app.call("list_guild_channels", APP, guild_id=int(guild["id"]))
+    assert int(channel["permission_overwrites"][0]["allow"]) == P.SPEAK
+
+
 def test_the_same_bits_on_discord_grant_nothing() -> None:
     bits = str(HEARTH_PERMISSIONS | P.SPEAK)
     raw = {"id": "1", "name": "Club", "roles": [{"id": "1", "permissions": bits}]}

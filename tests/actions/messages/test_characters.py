@@ -12,6 +12,7 @@ from hearth.actions.messages.files.assets import find_asset
 from hearth.actions.messages.render import decode_messages
 from hearth.actions.messages.scheduled import send_due_messages
 from hearth.actions.notifications.summaries import summarize_message
+from hearth.actions.operator.character_erasure import erase_characters
 from hearth.core.errors import (
     INVALID_FORM,
     MISSING_PERMISSIONS,
@@ -20,14 +21,16 @@ from hearth.core.errors import (
     ApiError,
 )
 from hearth.core.i18n.english import ENGLISH
+from hearth.core.messages.characters import CHARACTER_USER_MARKER
+from hearth.core.messages.erasure.redaction import as_copy
 from hearth.core.permissions import DEFAULT_PERMISSIONS, P
 from hearth.core.serialization import timestamp
 from hearth.net.outbound.policy import OutboundPolicy
 from hearth.net.outbound.previews import HttpWebClient
 from tests.support.actions.account_deletion import operate
-from tests.support.actions.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, TEXT, AppHarness
 from tests.support.actions.archive import publish_forum
-from tests.support.actions.automod import ALERT, NAMES, alerts, rule
+from tests.support.actions.automod import ALERT, CATS, NAMES, alerts, rule
 from tests.support.actions.exports import export
 from tests.support.actions.previews import look_up
 from tests.support.actions.sanctions import set_everyone_permissions
@@ -76,14 +79,21 @@ async def test_a_message_keeps_its_author_and_its_character(app: AppHarness) -> 
     assert "webhook_id" not in sent
 
     change = {"name": "Tor", "avatar": data_uri(still(width=30))}
-    unposted = await app.call("update_character", BOB, change, character_id=mira)
-    assert await has_avatar(app, unposted)
-    await app.call("delete_character", BOB, character_id=mira)
+    await app.call("update_character", BOB, change, character_id=mira)
     at = {"channel_id": TEXT, "message_id": int(sent["id"])}
     await app.call("update_message", BOB, {"content": "Farewell"}, **at)
     assert (await newest(app))["character"] == sent["character"]
     assert await has_avatar(app, sent["character"])
-    assert not await has_avatar(app, unposted)
+
+
+async def test_deleting_a_character_deletes_only_its_avatars(app: AppHarness) -> None:
+    mira, tor = [await create(app, name, avatar=data_uri(still())) for name in ("Mira", "Tor")]
+    kept, posted = [(await post(app, id))["character"] for id in (tor, mira)]
+    change = {"avatar": data_uri(still(width=30))}
+    current = await app.call("update_character", BOB, change, character_id=mira)
+    await app.call("delete_character", BOB, character_id=mira)
+    assert [await has_avatar(app, each) for each in (kept, posted, current)] == [True, False, False]
+    assert (await newest(app))["character"]["name"] == "Mira"
 
 
 async def test_each_message_shows_its_own_character(app: AppHarness) -> None:
@@ -157,10 +167,40 @@ async def test_automod_blocks_the_name_everywhere(app: AppHarness, kind: Json) -
     await post(app, await create(app))  # The member isn't held.
 
 
-async def test_a_profile_rule_can_only_alert(app: AppHarness) -> None:
-    await rule(app, **NAMES | {"actions": [ALERT]})
+@pytest.mark.parametrize("kind", [CATS, NAMES], ids=["messages", "profiles"])
+async def test_an_alert_quotes_the_name_like_a_profile(app: AppHarness, kind: Json) -> None:
+    await rule(app, **kind | {"actions": [ALERT]})
     await post(app, await create(app, "The cat"))
     assert [alert["text"] for alert in await alerts(app)] == ["The cat"]
+    (alert,) = decode_messages(await app.leader_of(GUILD).log.page(HIDDEN, 1))
+    copy = as_copy(alert)
+    assert copy is not None
+    assert copy.source_id == BOB  # So deleting the account erases the quote.
+
+
+async def test_a_dry_run_checks_the_name(app: AppHarness) -> None:
+    await post(app, await create(app, "The cat"))
+    result = await app.call("dry_run_auto_moderation_rule", ANN, CATS, guild_id=GUILD)
+    assert result["caught"] == 1
+
+
+async def test_erasure_removes_the_names_from_stored_messages(app: AppHarness) -> None:
+    mira = await create(app)
+    dm = int((await app.call("create_dm", BOB, {"recipient_id": str(CAT)}))["id"])
+    inn = int((await app.call("create_guild_channel", ANN, {"name": "inn"}, guild_id=GUILD))["id"])
+    for channel_id in (TEXT, dm, inn):
+        await post(app, mira, where=channel_id)
+    await post(app, await create(app, "Tor", CAT), CAT)
+    await app.call("delete_channel", ANN, channel_id=inn)
+    await app.call("delete_character", BOB, character_id=mira)
+    await operate(app, "delete_user", "bob")
+    app.take_events()
+    await erase_characters(app.leader)
+    assert app.take_events() == []
+    pages = [await app.leader.log.page(id, 10) for id in (TEXT, dm, inn)]
+    names = [m.character and m.character.name for page in pages for m in decode_messages(page)]
+    assert names == ["Tor", None, None, None]
+    assert [*await app.leader.metadata.markers(CHARACTER_USER_MARKER)] == [CAT]
 
 
 async def test_a_forward_has_only_the_character_of_its_sender(app: AppHarness) -> None:

@@ -43,6 +43,7 @@ OTHER_JOBS = {
     "erases what has lost its owner, at any age": [
         "attachments", "copies", "claims", "objections", "orphaned-messages", "outbox",
         "account-purges", "ban-sweeps", "channel-purges", "direct-uploads", "copy-cleanup",
+        "character-erasure",
     ],
     "counts uptime": ["trim-journal", "temporary-members", "temporary-channels"],
     "must be punctual, and keeps the content": [

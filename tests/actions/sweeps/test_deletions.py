@@ -49,12 +49,13 @@ DECISIONS = {
         delete_scheduled_message delete_attachment delete_my_message_reaction delete_my_join_request
         delete_application_emoji delete_favorite_gif clear_recent_gifs delete_favorite_channel
         delete_saved_message delete_recent_mention delete_ack clear_request_log
-        delete_moderator_note delete_page
+        delete_moderator_note delete_page delete_character
     """,
     "The erasure of an account, a bot or an imported author is final.": """
         delete_my_account delete_user purge_user erase_user delete_application delete_messages_of
         delete_guild_messages_of delete_hidden_messages delete_orphaned_messages account-purges
         sweep_authors withdraw_author withdraw_claimed purge_page erase_guest
+        remove_characters character-erasure
     """,
     "An operator removes what must not be stored, or undoes an import after a preview.": """
         delete_message_as_operator delete_damaged_message delete_emoji delete_sticker

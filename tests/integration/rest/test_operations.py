@@ -202,6 +202,7 @@ INTERNAL = {
     "save_last_seen",
     "summarize_missed",
     "sync_copy",
+    "remove_characters",
     "purge_page",
     "wake_email_queue",
     "withdraw_author",

@@ -56,7 +56,12 @@ class ImportedGuild:
         return cls(app, authors, guild_id, channel_id)
 
     async def write(
-        self, user: ForeignUser, text: str = "old", *mentions: ForeignUser, channel_id: int = 0
+        self,
+        user: ForeignUser,
+        text: str = "old",
+        *mentions: ForeignUser,
+        channel_id: int = 0,
+        **fields: Any,
     ) -> int:
         """Import a message as an import does, and return its ID. `{}` stands for a mention."""
         ids, out = await self.authors.resolve([user, *mentions])
@@ -68,6 +73,7 @@ class ImportedGuild:
             type=0,
             content=text.format(*(f"<@{item}>" for item in named)),
             mentions=named,
+            **fields,
         )
         async with self.authors.apply_claims([] if user.id in out else [message]) as final:
             for item in final:

@@ -132,6 +132,7 @@ UNMEASURED = {
         create_incoming_webhook, delete_damaged_message, deliver_crosspost, find_archive_links,
         forget_upload, get_archive_file, lease_upload, mark_cases_seen, put_upload, record_push,
         renew_password_hash, restrict_guild, save_login_claim, settle_reminders, summarize_missed,
+        remove_characters,
         purge_page, sync_copy, time_out_caught, use_passkey, move_poll_end, revoke_application_url,
         revoke_planted_invite, revoke_planted_webhook
     """,

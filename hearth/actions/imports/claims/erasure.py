@@ -42,6 +42,7 @@ async def withdraw_author(runtime: Runtime, author: ImportedAuthor, state: int) 
     image = await metadata.asset(f"avatars/{author.id}")
     delete: list[Entity] = [
         *([image] if image else []),
+        *await metadata.character_avatars(author.id),
         *await list_pending_claim_rows(runtime, author),
         *await metadata.list_former_access(author.id),
         *await metadata.bans_for_users(author.guild_id, [author.id]),

@@ -5,16 +5,18 @@ erases uses the log's author index, if there is one. Sweeps are idempotent, and 
 until they finish.
 """
 
-import asyncio
 import time
 from collections.abc import Sequence
+from functools import partial
 from typing import NamedTuple
 
 from msgspec.structs import replace
 
 from hearth.actions.messages.bulk_delete import PAGE_SIZE, delete_with_undo
+from hearth.actions.messages.characters import mark_character_authors
 from hearth.actions.messages.consumers.journal import throttle_since
 from hearth.actions.messages.render import decode_messages, try_decode_message
+from hearth.actions.messages.rewrite import rewrite_messages
 from hearth.actions.messages.undo import undo_lock
 from hearth.actions.threads.purge import ThreadSweep, sweep_threads
 from hearth.core.batches import batched
@@ -22,8 +24,7 @@ from hearth.core.errors import UNAUTHORIZED, ApiError
 from hearth.core.imports.authors import original_author_id, reattribute, referenced_user_ids
 from hearth.core.imports.claims.models import AuthorSweep
 from hearth.core.messages.events import MessagesRestore
-from hearth.core.messages.log import EntryKind, EntryNotFoundError, LogEntry, MessageLookup
-from hearth.core.messages.models import Message
+from hearth.core.messages.log import MessageLookup
 from hearth.core.messages.record import encode_record
 from hearth.core.operations import SYSTEM, operation
 from hearth.runtime.dispatch import dispatch
@@ -112,6 +113,7 @@ async def _sweep_guild(scope: GuildScope, plan: ReassignmentPlan) -> None:
 
 async def _sweep_channel(scope: GuildScope, channel_id: int, plan: ReassignmentPlan) -> None:
     log, ids, moved = scope.runtime.log, plan.claimers.keys(), False
+    reassign = partial(reattribute, claimers=plan.claimers)
     await log.load_heads([channel_id])
     before = (log.last_id(channel_id) or 0) + 1
     while before > 1:
@@ -123,35 +125,14 @@ async def _sweep_channel(scope: GuildScope, channel_id: int, plan: ReassignmentP
         for batch in batched(affected, PAGE_SIZE):
             if erased := [other for other in batch if original_author_id(other) in plan.erased]:
                 await delete_with_undo(scope, channel_id, erased, lambda message: None)
-            moved |= await _reassign(scope, batch, plan)
+            await mark_character_authors(scope.runtime, map(reassign, batch))
+            moved |= await rewrite_messages(scope, channel_id, [m.id for m in batch], reassign)
         before = page[-1].id if page else 0
         scope.aggregate.used_at = scope.runtime.clock.now()
     if moved:
         # Clients reload the channel. Bots get no events, because these are not edits.
         await scope.runtime.archived_threads.load(scope.aggregate, channel_id)
         scope.publish([MessagesRestore(channel_id, ())])
-
-
-async def _reassign(scope: GuildScope, messages: Sequence[Message], plan: ReassignmentPlan) -> bool:
-    """Rewrite the messages that need it. Return whether any did."""
-    runtime = scope.runtime
-    await runtime.log.preload(scope.aggregate.id, [(item.channel_id, item.id) for item in messages])
-    posted: list[asyncio.Future[None]] = []
-    try:
-        for message in messages:
-            # Reread and write without an await in between, so that no edit is lost.
-            current = try_decode_message(runtime.log.get(message.channel_id, message.id))
-            if current is not None and (after := reattribute(current, plan.claimers)) != current:
-                entry = LogEntry(
-                    EntryKind.UPDATE, current.channel_id, current.id, encode_record(after)
-                )
-                posted.append(runtime.append(scope.aggregate, entry))
-    finally:
-        outcomes = await asyncio.gather(*posted, return_exceptions=True)
-    for outcome in outcomes:
-        if outcome is not None and not isinstance(outcome, EntryNotFoundError):
-            raise outcome
-    return bool(posted)
 
 
 async def _sweep_retained(

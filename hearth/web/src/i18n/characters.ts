@@ -10,7 +10,7 @@ export const characters = texts("characters", {
   edit: "Edit character",
   editNamed: "Edit {name}",
   deleteNamed: "Delete {name}",
-  deletion: { title: "Delete {name}?", text: "Messages that you posted as this character keep its name and avatar." },
+  deletion: { title: "Delete {name}?", text: "Messages that you posted as this character keep its name, but lose its avatar." },
   name: "Name",
   avatar: "Choose avatar",
   /** The word that stands for a message in a prefix, as in "k:text". */

@@ -33,7 +33,7 @@ export interface Outgoing {
   /** Written without a connection: it then follows earlier messages, even if they have files to upload. */
   inOrder?: boolean;
   stickers?: StickerItem[];
-  /** Who spoke when it was written. A later choice doesn't change that. */
+  /** The speaker at the time of writing. A later choice doesn't change that. */
   character?: Character;
   replyTo?: Id;
   /** Whether a reply mentions the author of the first message. */

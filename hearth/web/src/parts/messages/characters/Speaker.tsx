@@ -1,4 +1,4 @@
-// Who speaks in a message box: the line that says so, and the button that changes it.
+// The speaker of a message box: the line that names it, and the button that changes it.
 import { createSignal, type JSX, Show } from "solid-js";
 import { loadCharacters } from "../../../actions/messages/characters.ts";
 import { afterCrowd } from "../../../actions/users/session.ts";
