@@ -60,7 +60,8 @@ async def commit_event(
 ) -> ScheduledEvent:
     """Commit a changed event, and return the saved version.
 
-    RSVPs to past occurrences are deleted. `drop_rsvps` deletes those to all occurrences.
+    RSVPs to past occurrences are deleted, and `drop_rsvps` deletes those to future ones too. Those
+    to `past_dates` stay.
     `is_skip` keeps them for now, because a clock correction can bring a missed date back.
     """
     wall_ms = scope.runtime.wall_ms()
@@ -70,6 +71,7 @@ async def commit_event(
         after = replace(after, due_ms=-wall_ms)
     elif before.rule is not None and (drop_rsvps or has_advanced):
         rsvps = await scope.runtime.metadata.occurrence_attendances(after.id)
+        rsvps = [rsvp for rsvp in rsvps if not after.is_past_date(rsvp.occurrence_id)]
         first = raw_id(after.start_ms)
         delete = [*delete, *(a for a in rsvps if drop_rsvps or a.occurrence_id < first)]
     if _public_fields(before) != _public_fields(after):

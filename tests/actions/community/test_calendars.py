@@ -13,10 +13,20 @@ from hearth.core.errors import (
 from hearth.core.permissions import P
 from tests.support.actions.app import ANN, BOB, GUILD, HIDDEN, MODS, TEXT, AppHarness
 from tests.support.actions.console import run_admin
-from tests.support.actions.scheduled_events import DAY, HOUR, START, UPDATE, advance_to, plan, time
+from tests.support.actions.scheduled_events import (
+    DAY,
+    HOUR,
+    START,
+    UPDATE,
+    advance_to,
+    plan,
+    sent_reminders,
+    time,
+)
 from tests.support.calendars import parse_events, read_dates
 
 DAILY = {"start": time(), "frequency": 3}
+LATER_END = {"scheduled_end_time": time(DAY + HOUR)}
 
 
 async def subscribe(app: AppHarness, who: int = BOB) -> dict[str, str]:
@@ -144,8 +154,77 @@ async def test_a_series_follows_its_users_answers(app: AppHarness) -> None:
     assert days(await fetch(app, address)) == []
 
 
+async def hold(app: AppHarness, day: int) -> None:
+    await advance_to(app, day * DAY)
+    await advance_to(app, day * DAY + 2 * HOUR)
+
+
+async def test_an_event_stays_for_a_month_after_its_end(app: AppHarness) -> None:
+    await plan(app)
+    early = await plan(app, name="Ended early", scheduled_start_time=time(DAY), **LATER_END)
+    for status in 2, 3:
+        await app.call(UPDATE, ANN, {"status": status}, **early)
+    address = await subscribe(app)
+    (before,) = parse_events((await fetch(app, address))["text"])
+    await hold(app, 0)
+    (after,) = parse_events((await fetch(app, address))["text"])
+    assert (after.uid, after.dtstart) == (before.uid, before.dtstart)
+    await advance_to(app, 32 * DAY)
+    assert await names(app, address) == []
+
+
+async def test_a_past_event_is_hidden_with_its_channel(app: AppHarness) -> None:
+    body = {"name": "Lounge", "type": 2}
+    room = int((await app.call("create_guild_channel", ANN, body, guild_id=GUILD))["id"])
+    at = await plan(app, entity_type=2, channel_id=room)
+    for status in 2, 3:
+        await app.call(UPDATE, ANN, {"status": status}, **at)
+    await advance_to(app, DAY)
+    address = await subscribe(app)
+    assert await names(app, address) == ["Picnic"]
+    hide = {"type": 0, "deny": P.VIEW_CHANNEL}
+    await app.call(
+        "set_channel_permission_overwrite", ANN, hide, channel_id=room, overwrite_id=GUILD
+    )
+    assert await names(app, address) == []
+
+
+async def test_a_series_keeps_the_dates_that_took_place(app: AppHarness) -> None:
+    at = await plan(app, recurrence_rule=DAILY)
+    dates = await app.call("list_scheduled_event_occurrences", BOB, **at)
+    first = {"guild_scheduled_event_exception_id": int(dates[0]["event_exception_id"])}
+    await app.call("answer_scheduled_event_occurrence", BOB, {"response": 0}, **at, **first)
+    await app.call("answer_scheduled_event_occurrence", ANN, {"response": 1}, **at, **first)
+    cancel = {"original_scheduled_start_time": time(DAY), "is_canceled": True}
+    await app.call("create_guild_scheduled_event_exception", ANN, cancel, **at)
+
+    async def days(who: int) -> list[int]:
+        text = (await fetch(app, await subscribe(app, who)))["text"]
+        return [(start - START) // DAY for start, _ in read_dates(text, START + 5 * DAY)]
+
+    for day in 0, 2:
+        await hold(app, day)
+    await app.call("attend_scheduled_event", BOB, **at)
+    assert (await days(ANN), await days(BOB)) == ([0, 2, 3, 4], [2, 3, 4])
+    await app.call(UPDATE, ANN, {"status": 4}, **at)
+    assert (await days(ANN), await days(BOB)) == ([0, 2], [2])
+    await advance_to(app, 31 * DAY)
+    assert await days(ANN) == [2]
+
+
+async def test_an_answer_for_a_past_date_brings_no_reminder(app: AppHarness) -> None:
+    at = await plan(app, recurrence_rule=DAILY)
+    dates = await app.call("list_scheduled_event_occurrences", BOB, **at)
+    first = {"guild_scheduled_event_exception_id": int(dates[0]["event_exception_id"])}
+    await app.call("answer_scheduled_event_occurrence", BOB, {"response": 1}, **at, **first)
+    await hold(app, 0)
+    app.take_events()
+    await app.call(UPDATE, ANN, {"status": 4}, **at)
+    assert await sent_reminders(app) == []
+
+
 async def test_a_full_calendar_keeps_what_its_user_attends(app: AppHarness, monkeypatch) -> None:
-    monkeypatch.setattr(calendars, "MAX_CALENDAR_EVENTS", 2)
+    monkeypatch.setattr(calendars, "MAX_CALENDAR_DATES", 2)
     last = await plan(app, name="Last", scheduled_start_time=time(120))
     await plan(app, name="Second", scheduled_start_time=time(60))
     await plan(app, name="First")

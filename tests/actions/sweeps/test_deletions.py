@@ -71,7 +71,7 @@ DECISIONS = {
         remove_review_item remove_user_item remove_grant remove_ways_in remove_operator
         remove_invite_target_user bulk_remove_invite_target_users delete_relationship
         revoke_planted_invite revoke_planted_webhook revoke_application_url revoke_hidden_access
-        delete_page_version remove_guest
+        delete_page_version remove_guest delete_calendar_address
     """,
     "It changes a setting, a mark or a membership, and no message or file goes with it.": """
         delete_pin deprecated_delete_pin delete_user_message_reaction delete_all_message_reactions

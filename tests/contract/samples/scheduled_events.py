@@ -49,6 +49,7 @@ event = ScheduledEvent(
     reminded=1,
     empty_since_ms=_MS + 2,
     due_ms=_MS + 3,
+    past_dates=(EventException(original_ms=_MS - 9, start_ms=3, end_ms=4, is_canceled=True),),
 )
 answer = Attendance(event_id=871, occurrence_id=1 << 62, user_id=BOB, guild_id=GUILD, attends=False)
 _role = TemplateRole(

@@ -26,7 +26,7 @@ UNTRIED = {
     r"threads.contact .*": "`test_contact.py` tries it, with its refusal.",
     r"users.guests.knocks .*": "`test_knocks.py` tries it, with its refusal.",
     r"voice.voice_rooms .*": "`test_voice_rooms.py` tries it, with its refusal.",
-    r".* MAX_CALENDAR_EVENTS": "It shortens a list. `test_calendars.py` reaches it.",
+    r".* MAX_CALENDAR_DATES": "It shortens a list. `test_calendars.py` reaches it.",
     r"community.greetings .* MAX_NAMED_MEMBERS": "It shortens a list, and rejects nothing.",
     r"notifications.push.* MAX_(EDITS|TRACKED_MESSAGES)": "It limits the updates of a push.",
     r"operator.sso_checks .*": "It paces a job, or shortens its alert.",

@@ -204,7 +204,7 @@ async def _load_my_attendances(scope: GuildScope, event: ScheduledEvent) -> dict
     return {
         attendance.occurrence_id: attendance
         for attendance in attendances
-        if attendance.event_id == event.id
+        if attendance.event_id == event.id and not event.is_past_date(attendance.occurrence_id)
     }
 
 

@@ -22,8 +22,10 @@ from hearth.core.commits import Entity
 from hearth.core.community.scheduled_events.calendars import (
     CalendarAddressObject,
     CalendarEntry,
+    select_entries,
     to_plain_lines,
 )
+from hearth.core.community.scheduled_events.lifecycle import PAST_DAYS
 from hearth.core.community.scheduled_events.models import ScheduledEvent
 from hearth.core.encryption import NONCE_BYTES, keyed_hash, seal_ticket, unseal_ticket
 from hearth.core.errors import (
@@ -47,8 +49,8 @@ from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildScope, HumanScope, Params, Scope
 from hearth.util.fair_queue import compute_threads, on_behalf_of, share_loop
 
-MAX_CALENDAR_EVENTS = 300
-"""A subscription has this many events. Those that the user attends come first, then the next."""
+MAX_CALENDAR_DATES = 1000
+"""A subscription has this many events, exceptions and past dates. Each costs the same to write."""
 
 _ETAG_TTL_MS = 7 * 86_400_000
 """Unchanged events are sent again after this long, because a zone's rules may have changed."""
@@ -127,18 +129,16 @@ async def download_calendar(scope: CalendarScope) -> CalendarFile:
     if link is None or (account is not None and account.disabled != ACTIVE):
         raise ApiError(ROUTE_NOT_FOUND)
     user, entries = Principal(kind="user", user_id=user_id), list[CalendarEntry]()
-    for guild_id in await runtime.metadata.guilds_with_open_events(user_id):
+    for guild_id in await runtime.metadata.guilds_with_events(user_id):
         try:
             entries += await dispatch(runtime, list_calendar_entries, user, {"guild_id": guild_id})
         except ApiError as exc:
             # Any other error fails the request. Apps would delete the events that are missing.
             if exc.error not in (MISSING_ACCESS, UNKNOWN_GUILD):
                 raise
-    entries.sort(key=lambda entry: (not any(entry.answers.values()), entry.event.start_ms))
+    entries = select_entries(entries, runtime.wall_ms(), MAX_CALENDAR_DATES)
     with on_behalf_of(user_id):
-        return await _build_file(
-            scope, entries[:MAX_CALENDAR_EVENTS], runtime.settings.identity.name
-        )
+        return await _build_file(scope, entries, runtime.settings.identity.name)
 
 
 @operation("GET", EVENT_PATH + "/event.ics", rate=Rate(20, per=60), extension=True)
@@ -147,7 +147,7 @@ async def download_scheduled_event(scope: GuildScope) -> CalendarFile:
     event = await load_event(scope)
     if not event.is_open:
         raise ApiError(EVENT_FINISHED)
-    (entry,) = await _build_entries(scope, [event])
+    (entry,) = await _build_entries(scope, [replace(event, past_dates=())])
     entry.answers[0] = True  # The caller wants it in their calendar, whatever they have answered.
     return await _build_file(scope, [entry], name=None)
 
@@ -155,8 +155,21 @@ async def download_scheduled_event(scope: GuildScope) -> CalendarFile:
 @operation()
 async def list_calendar_entries(scope: GuildScope) -> list[CalendarEntry]:
     """Return a guild's part of the caller's subscription."""
-    events = scope.snapshot.scheduled_events.values()
-    entries = await _build_entries(scope, [e for e in events if scope.can_view(e.channel_id)])
+    wall_ms = scope.runtime.wall_ms()
+    since_ms = wall_ms - PAST_DAYS * 86_400_000
+    finished = await scope.runtime.metadata.past_events(
+        scope.guild.id, since_ms, limit=MAX_CALENDAR_DATES
+    )
+    # An event that has just ended can be in both.
+    by_id = scope.snapshot.scheduled_events | {event.id: event for event in finished}
+    events: list[ScheduledEvent] = []
+    for event in by_id.values():
+        # An event that a host has ended before its time mustn't look like an upcoming one.
+        is_ended_early = not (event.is_open or event.rule) and event.start_ms > wall_ms
+        if scope.can_view(event.channel_id) and not is_ended_early:
+            dates = [d for d in event.past_dates if since_ms <= (d.start_ms or 0) <= wall_ms]
+            events.append(replace(event, past_dates=tuple(dates)))
+    entries = await _build_entries(scope, events)
     return [entry for entry in entries if entry.answers.get(0, True) or any(entry.answers.values())]
 
 

@@ -49,6 +49,7 @@ async def build_change_reminders(
         return []
     user_ids = await _attendee_ids(scope, before, occurrence_id=0)
     rsvps = await scope.runtime.metadata.occurrence_attendances(before.id)
+    rsvps = [rsvp for rsvp in rsvps if not before.is_past_date(rsvp.occurrence_id)]
     # Those who couldn't go may be free at the new time.
     has_new_time = is_moved and after is not None and after.status != CANCELED
     user_ids |= {rsvp.user_id for rsvp in rsvps if rsvp.attends or has_new_time}

@@ -25,6 +25,23 @@ class CalendarAddressObject(Struct, gc=False):
     path: str
 
 
+def select_entries(entries: list[CalendarEntry], wall_ms: int, limit: int) -> list[CalendarEntry]:
+    """Return entries up to a number of dates. Open, attended and near ones come first."""
+
+    def rank(entry: CalendarEntry) -> tuple[bool, bool, int]:
+        attends = any(entry.answers.values())
+        return not entry.event.is_open, not attends, abs(entry.event.start_ms - wall_ms)
+
+    selected: list[CalendarEntry] = []
+    for entry in sorted(entries, key=rank):
+        if limit <= 0:
+            break
+        selected.append(entry)
+        changed_ids = {date.id for date in (*entry.event.exceptions, *entry.event.past_dates)}
+        limit -= len({0, *changed_ids, *entry.answers})
+    return selected
+
+
 def to_plain_lines(source: str, spell: Callable[[MarkdownToken], str]) -> str:
     """Return Markdown as plain text with its line breaks and URLs. Spoilers stay hidden."""
     text = ""

@@ -14,7 +14,14 @@ from icalendar.prop import vDuration, vText
 
 from hearth.core.community.scheduled_events.calendars import CalendarEntry
 from hearth.core.community.scheduled_events.forms import MAX_EVENT_TIME_MS
-from hearth.core.community.scheduled_events.models import DAILY, MONTHLY, WEEKLY, YEARLY, Recurrence
+from hearth.core.community.scheduled_events.models import (
+    CANCELED,
+    DAILY,
+    MONTHLY,
+    WEEKLY,
+    YEARLY,
+    Recurrence,
+)
 from hearth.core.community.scheduled_events.recurrence import (
     Occurrence,
     is_occurrence,
@@ -58,12 +65,12 @@ def write_calendar(entries: Sequence[CalendarEntry], wall_ms: int, name: str | N
     # Readers look for the last change of the clocks before a date.
     year = _moment(first_ms, UTC).year - 1
     zones = {_zone_of(entry.event.rule) for entry in entries} - {UTC}
+    events = [event for entry in entries for event in _build_events(entry, wall_ms)]
     # A calendar needs at least one component.
-    for zone in sorted(zones, key=str) if entries else [UTC]:
+    for zone in sorted(zones, key=str) if events else [UTC]:
         calendar.add_component(_build_zone(zone, year))
-    for entry in entries:
-        for component in _build_events(entry, wall_ms):
-            calendar.add_component(component)
+    for event in events:
+        calendar.add_component(event)
     return calendar.to_ical().decode()
 
 
@@ -71,8 +78,16 @@ def _build_events(entry: CalendarEntry, wall_ms: int) -> Iterator[Event]:
     """Yield a single event, or a series with its exceptions."""
     event, rule = entry.event, entry.event.rule
     uid = f"{event.id}-{event.guild_id}@hearth"
+    # The rule can't describe past dates, because it may have changed since then.
+    for past in event.past_dates:
+        date = Occurrence(past.original_ms, past.start_ms or past.original_ms, past.end_ms)
+        if _is_shown(entry, date):
+            yield _build_event(entry, f"{date.id}-{uid}", date, UTC, wall_ms)
     if rule is None:
-        yield _build_event(entry, uid, occurrence_at(event, event.start_ms), UTC, wall_ms)
+        if entry.answers.get(0, True) and event.status != CANCELED:
+            yield _build_event(entry, uid, occurrence_at(event, event.start_ms), UTC, wall_ms)
+        return
+    if not event.is_open:
         return
     starts = {event.start_ms, *(exception.original_ms for exception in event.exceptions)}
     starts |= {raw_ms(id) for id in entry.answers if is_occurrence(event, raw_ms(id))}
@@ -175,7 +190,8 @@ def _regular_start(rule: Recurrence, original_ms: int) -> datetime:
 def _build_zone(zone: tzinfo, first_year: int) -> Timezone:
     """Describe a zone by yearly rules, if it has any.
 
-    The library would list the dates of the changes, which Outlook ignores.
+    The library would list the dates of the changes, which Outlook ignores. It also starts daylight
+    saving time an hour late.
     """
     start = datetime(first_year, 1, 1, tzinfo=zone)
     changes = _find_clock_changes(zone, int(start.timestamp()))

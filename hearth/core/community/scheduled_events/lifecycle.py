@@ -11,6 +11,7 @@ from hearth.core.community.scheduled_events.models import (
     EXTERNAL,
     SCHEDULED,
     STAGE,
+    EventException,
     ScheduledEvent,
 )
 from hearth.core.community.scheduled_events.recurrence import (
@@ -32,6 +33,9 @@ EMPTY_CHANNEL_TIMEOUT_MS: Final = 5 * 60_000
 
 FINISHED_EVENT_TTL_MS: Final = 90 * 86_400_000
 """How long a completed or canceled event and its attendees can still be read."""
+
+PAST_DAYS: Final = 30
+"""How long calendars keep a date that is over. A series has at most one date a day."""
 
 
 def with_due_time(
@@ -62,6 +66,11 @@ def finish_occurrence(
 ) -> ScheduledEvent:
     """Advance an event to its next occurrence, or end it with `status` if there is none."""
     done = current_occurrence(event)
+    if event.rule is not None and event.status == ACTIVE:
+        date = EventException(
+            original_ms=done.original_ms, start_ms=done.start_ms, end_ms=done.end_ms
+        )
+        event = replace(event, past_dates=(*event.past_dates, date)[-PAST_DAYS:])
     for candidate in iter_occurrences(event):
         if (
             candidate.original_ms > done.original_ms

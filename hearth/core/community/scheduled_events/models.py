@@ -86,6 +86,12 @@ class ScheduledEvent(Struct, frozen=True, gc=False, kw_only=True):
     """When an active event's channel became empty."""
     due_ms: int = 0
     """When the scheduler must next handle this event. If negative, see `skipped_at_ms`."""
+    past_dates: tuple[EventException, ...] = ()
+    """The last dates of a series that took place, with their times. Calendars keep them."""
+
+    def is_past_date(self, occurrence_id: int) -> bool:
+        """Return whether an occurrence is among `past_dates`."""
+        return any(date.id == occurrence_id for date in self.past_dates)
 
     @property
     def skipped_at_ms(self) -> int | None:

@@ -1,7 +1,12 @@
 """Scheduled events and their attendees in SQL."""
 
 from hearth.core.cluster.partitions import PartitionFilter
-from hearth.core.community.scheduled_events.models import ACTIVE, Attendance, ScheduledEvent
+from hearth.core.community.scheduled_events.models import (
+    ACTIVE,
+    COMPLETED,
+    Attendance,
+    ScheduledEvent,
+)
 from hearth.store.metadata.base import BaseQueries, in_partitions
 from hearth.store.metadata.tables import Table
 
@@ -32,13 +37,23 @@ class ScheduledEventQueries(BaseQueries):
             SCHEDULED_EVENTS, f"WHERE {led} AND due_ms <= ? ORDER BY due_ms", wall_ms
         )
 
-    async def guilds_with_open_events(self, user_id: int) -> list[int]:
-        """Return the IDs of a user's guilds that have a scheduled or active event."""
+    async def guilds_with_events(self, user_id: int) -> list[int]:
+        """Return the IDs of a user's guilds that have an event, even a finished one."""
         source = (
             "FROM members m WHERE user_id = ? AND EXISTS (SELECT 1 FROM scheduled_events e"
-            " WHERE e.guild_id = m.guild_id AND e.status <= ?) ORDER BY guild_id"
+            " WHERE e.guild_id = m.guild_id) ORDER BY guild_id"
         )
-        return await self._ids("guild_id", source, user_id, ACTIVE)
+        return await self._ids("guild_id", source, user_id)
+
+    async def past_events(self, guild_id: int, since_ms: int, limit: int) -> list[ScheduledEvent]:
+        """Return a guild's latest finished events of which a date took place."""
+        clause = (
+            "WHERE guild_id = ? AND status > ? AND (status = ? OR past_dates != '[]')"
+            " AND start_ms >= ? ORDER BY start_ms DESC LIMIT ?"
+        )
+        return await self._many(
+            SCHEDULED_EVENTS, clause, guild_id, ACTIVE, COMPLETED, since_ms, limit
+        )
 
     async def attendees(
         self,
