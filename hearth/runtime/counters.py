@@ -77,7 +77,7 @@ class PersistentCounters:
         self.slow_mode = Quota()
         """Messages by channel and author."""
         self.calls = Quota()
-        """Calls under rate limits with long windows."""
+        """Calls under rate limits with long windows, and dice rolls."""
         self.shared: AtomicCounters | None = None
         self.request_totals: RequestTotals | None = None
 

@@ -212,6 +212,7 @@ class MessageExporter(Struct, kw_only=True):
         )
         result.webhook_id = author.id if message.by_webhook else None
         result.application_id, result.tts = via and via.application_id, message.tts
+        result.roll_number = message.roll_number
         if (character := message.character) and not author.username.startswith("deleted_user"):
             image = self.images.get(character.avatar_path)
             result.character = ForeignUser(

@@ -337,6 +337,8 @@ class ForeignMessage(Struct, kw_only=True, omit_defaults=True, gc=False):
     page: ForeignPage | None = None
     character: ForeignUser | None = None
     """The name and avatar that the author posted under."""
+    roll_number: int | None = None
+    """Present if the first line of `content` is a dice roll that the server made."""
     parts_left_out: int = 0
     """The number of visible parts that this model has no field for."""
     synthetic: bool = False

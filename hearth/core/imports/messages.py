@@ -47,6 +47,7 @@ from hearth.core.imports.sanitize import (
 )
 from hearth.core.imports.structure import sanitize_emoji_name
 from hearth.core.messages.characters import PostedCharacter
+from hearth.core.messages.dice import read_roll
 from hearth.core.messages.erasure.models import DELETED_NAME
 from hearth.core.messages.expressions.stickers import StickerItem
 from hearth.core.messages.files.attachments import IS_SPOILER
@@ -265,6 +266,8 @@ class ImportedMessageBuilder(Struct, kw_only=True):
             message = replace(message, content="[…]")  # A thread needs its first message.
         if foreign.page is not None and via is None:
             message = self._with_page(message, foreign, foreign.page)
+        elif foreign.roll_number and (roll := read_roll(message.content)):
+            message = replace(message, roll=roll, roll_number=clamp(foreign.roll_number, 1, 2**31))
         if foreign.parts_left_out:
             self.losses.add("message_parts_left_out", self.channel.name)
         if foreign.reactions:

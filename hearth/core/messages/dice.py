@@ -1,7 +1,7 @@
 """Dice: reads their notation, rolls them, and writes the result as text and for the API.
 
 A roll's message has the result as the first line of its content, and the label below it. Only its
-`roll` field proves that the server rolled. Copies and imports take just the text.
+`roll` field proves that the server rolled. Copies take just the text.
 """
 
 import re
@@ -44,6 +44,7 @@ _TOKEN = re.compile(
     )""",
     re.IGNORECASE | re.VERBOSE,
 )
+_FACES = re.compile(r" \[[^][]*\]")
 _LABEL_START = re.compile(r"\s*(?:[:,]\s|- )?\s*")
 _UNREAD_NOTATION = re.compile(
     rf"""^[+-] | ^\d+$                           # "+ str", or a number without a sign
@@ -102,6 +103,8 @@ class RollObject(Struct, gc=False, kw_only=True):
 
     terms: list[DiceTermObject]
     total: int
+    number: int = 1
+    """Counts the author's rolls in the channel, so that a deleted one leaves a gap."""
 
 
 def parse_roll(text: str) -> tuple[Roll, str]:
@@ -194,10 +197,10 @@ def roll_dice(terms: Roll, random_below: Callable[[int], int]) -> Roll:
     )
 
 
-def roll_object(roll: Roll) -> RollObject:
+def roll_object(roll: Roll, number: int = 1) -> RollObject:
     """Serialize a roll."""
     terms = [_term_object(term) for term in roll]
-    return RollObject(terms=terms, total=sum(term.value for term in terms))
+    return RollObject(terms=terms, total=sum(term.value for term in terms), number=number)
 
 
 def _term_object(term: DiceTerm) -> DiceTermObject:
@@ -225,3 +228,17 @@ def roll_content(roll: Roll, label: str) -> str:
             words.append(f"[{', '.join(faces)}]")
     formula = " ".join(words).removeprefix("+ ")
     return f"🎲 {formula} = **{result.total}**\n{label}".rstrip()
+
+
+def read_roll(content: str) -> Roll | None:
+    """Return the roll that `roll_content` wrote, or None if no dice can give this result."""
+    line = content.partition("\n")[0]
+    formula = line.removeprefix("🎲 ").partition(" = ")[0]
+    faces = iter(re.findall(r"\d{1,4}", " ".join(_FACES.findall(formula))))
+    try:
+        terms, _ = parse_roll(_FACES.sub("", formula))
+    except ApiError:
+        return None
+    # A missing or impossible face gives another line.
+    roll = roll_dice(terms, lambda sides: (int(next(faces, 1)) - 1) % sides)
+    return roll if roll_content(roll, label="") == line else None

@@ -229,7 +229,8 @@ class Message(Struct, frozen=True, gc=False, cache_hash=True, array_like=True, k
     character: PostedCharacter | None = None
     """Read it with `shown_character`."""
     roll: Roll | None = None
-    """The dice that the server rolled for it. Only `create.py` sets this: never copy it."""
+    """The dice that the server rolled for it. Never copy this to another message."""
+    roll_number: int | None = None
 
     @property
     def sent_at_ms(self) -> int:
@@ -487,7 +488,7 @@ def message_object(
     if message.poll is not None and with_content:
         rendered.poll = poll_object(message.poll)
     if message.roll is not None and with_content:
-        rendered.roll = roll_object(message.roll)
+        rendered.roll = roll_object(message.roll, message.roll_number or 1)
     if message.forward is not None:
         _move_to_snapshot(rendered, message.forward)
     if message.bridge is not None and message.bridge != OUTBOUND:

@@ -1,5 +1,6 @@
 """Dice rolls as messages: nobody chooses a result."""
 
+import random
 from typing import Any
 
 import pytest
@@ -13,7 +14,7 @@ from hearth.core.errors import (
     SLOWMODE,
     ApiError,
 )
-from hearth.core.messages.dice import parse_roll, roll_dice
+from hearth.core.messages.dice import parse_roll, read_roll, roll_content, roll_dice
 from hearth.core.messages.models import Message, message_object
 from hearth.core.users.models import User
 from tests.support.actions.app import ANN, BOB, GUILD, TEXT, AppHarness
@@ -50,6 +51,37 @@ async def test_a_retry_does_not_roll_again(app: AppHarness) -> None:
     once = {"nonce": "1", "enforce_nonce": True}
     first, second = await roll(app, "20d1000", **once), await roll(app, "20d1000", **once)
     assert (first["id"], first["roll"]) == (second["id"], second["roll"])
+
+
+async def test_a_deleted_roll_leaves_a_gap_in_the_numbers(app: AppHarness) -> None:
+    first, second = await roll(app, "d20"), await roll(app, "d20")
+    await app.call("delete_message", BOB, **at(second))
+    third = await roll(app, "d20")
+    anns = await post(app, ANN, TEXT, {"content": "d20", "roll": True})
+    assert [sent["roll"]["number"] for sent in (first, third, anns)] == [1, 3, 1]
+    app.clock.seconds += 86_401
+    assert (await roll(app, "d20"))["roll"]["number"] == 1
+
+
+async def test_a_character_rolls_in_the_first_message_of_a_post(app: AppHarness) -> None:
+    mira = await app.call("create_character", ANN, {"name": "Mira"})
+    forum = await app.call("create_guild_channel", ANN, {"name": "f", "type": 15}, guild_id=GUILD)
+    message = {"content": "d20", "roll": True, "character_id": mira["id"]}
+    body = {"name": "Ambush", "message": message}
+    first = (await app.call("create_thread", ANN, body, channel_id=int(forum["id"])))["message"]
+    assert (first["character"]["name"], first["roll"]["number"]) == ("Mira", 1)
+
+
+@pytest.mark.parametrize("text", ["d%", "-1 + 4d6kl3 - d4 Axe [2]", "100d1000kh50", "d20+5 adv"])
+def test_an_import_reads_a_roll_back(text: str) -> None:
+    terms, label = parse_roll(text)
+    dice = roll_dice(terms, random.Random(text).randrange)
+    assert read_roll(roll_content(dice, label)) == dice
+
+
+@pytest.mark.parametrize("result", ["1d6 [7] = **7**", "1d6 [1] = **6**", "2d6 [1] = **1**", "a"])
+def test_an_import_refuses_an_impossible_roll(result: str) -> None:
+    assert read_roll(f"🎲 {result}") is None
 
 
 async def test_a_result_cannot_be_changed(app: AppHarness) -> None:

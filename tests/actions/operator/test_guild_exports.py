@@ -104,6 +104,8 @@ async def lively(app: AppHarness) -> int:
     await run("create_message", reply, BOB, **in_channel)
     mira = await make("create_character", {"name": "Mira", "avatar": data_uri(still(width=12))})
     await run("create_message", {"content": "Well met", "character_id": mira}, **in_channel)
+    for dice in "4d6kh3 - 1 Strength", "d20 dis":
+        await run("create_message", {"content": dice, "roll": True}, **in_channel)
     embed = {"title": "Chart", "color": 5, "image": {"url": "attachment://c.png"}}
     files = await upload(app, "c.png", still(height=9))
     files += await upload(app, "Notizen für dich.txt", b"notes", "files[1]")

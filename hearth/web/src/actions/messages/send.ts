@@ -5,7 +5,7 @@ import { ProxyRefusal } from "../../api/proxy.ts";
 import { Refusal } from "../../core/api/refusal.ts";
 import { createdMs, makeNonce, newer } from "../../core/api/snowflake.ts";
 import { type Id, type Message, MessageFlag } from "../../core/api/types.ts";
-import { rollIn } from "../../core/messages/editor/shorthand.ts";
+import { contentFields } from "../../core/messages/editor/shorthand.ts";
 import { lastServerTime, serverNow } from "../../core/time/serverClock.ts";
 import { composer } from "../../i18n/composer.ts";
 import { bridgedChannel, channels } from "../../store/guilds/channels.ts";
@@ -347,7 +347,8 @@ export function attachmentsOf(files: SentFile[]): Record<string, unknown>[] {
 
 function form(one: Outgoing): Record<string, unknown> {
   const body: Record<string, unknown> = {
-    content: one.content,
+    // The queue keeps the command as it was typed, so a refused roll returns to the composer unchanged.
+    ...contentFields(one.content),
     nonce: one.nonce,
     enforce_nonce: true,
     archive_consent: Boolean(one.consent),
@@ -356,9 +357,6 @@ function form(one: Outgoing): Record<string, unknown> {
   const channel = channels[one.channel_id];
   if (channel) body.last_read_id = newer(lastRead(channel), one.writtenAfter);
   if (one.writtenAfter) body.written_after_id = one.writtenAfter;
-  // The queue keeps the command as it was typed, so a refused roll returns to the composer unchanged.
-  const dice = rollIn(one.content);
-  if (dice) Object.assign(body, { content: dice, roll: true });
   if (one.character) body.character_id = one.character.id;
   if (one.stickers) body.sticker_ids = one.stickers.map((each) => each.id);
   if (one.files?.length) {

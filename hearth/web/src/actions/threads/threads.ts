@@ -1,7 +1,7 @@
 // Actions on threads and posts: start, find, change and delete them, and manage their members.
 import { batch } from "solid-js";
 import { request } from "../../api/client.ts";
-import type { MessageIntent } from "../../core/messages/editor/shorthand.ts";
+import { contentFields, type MessageIntent } from "../../core/messages/editor/shorthand.ts";
 import type { PostStatus } from "../../core/threads/answers.ts";
 import type { ThreadMember } from "../../core/threads/threads.ts";
 import { type Channel, ChannelType, type Id, type Member, type Message, MessageFlag, type User, type Character } from "../../core/api/types.ts";
@@ -40,7 +40,7 @@ export async function startThread(parent: Channel, name: string, invitable?: boo
 export async function createPost(forum: Channel, name: string, text: MessageIntent & { character?: Character }, tags: Id[], consent: boolean): Promise<Channel> {
   const files = uploadsIn(forum.id);
   const content = await resolveNames(text.content, forum.id);
-  const message = { content, character_id: text.character?.id, flags: text.silent ? MessageFlag.SILENT : 0, attachments: attachmentsOf(files.map(sent)), archive_consent: consent, bridge_consent: Boolean(bridgedChannel(forum)) };
+  const message = { ...contentFields(content), character_id: text.character?.id, flags: text.silent ? MessageFlag.SILENT : 0, attachments: attachmentsOf(files.map(sent)), archive_consent: consent, bridge_consent: Boolean(bridgedChannel(forum)) };
   const { message: _, ...made } = await request<Channel & { message: Message }>("POST", `/channels/${forum.id}/threads`, {
     body: { name, message, applied_tags: tags },
     // A wait in slow mode can take hours. The form shows the reason instead.

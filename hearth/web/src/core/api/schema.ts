@@ -1014,7 +1014,7 @@ export type RoleSelect = { id?: number | null; custom_id: string; placeholder?: 
 
 export type RoleTagsObject = { bot_id: string };
 
-export type RollObject = { terms: Array<DiceTermObject>; total: number };
+export type RollObject = { terms: Array<DiceTermObject>; total: number; number: number };
 
 export type RosterEntry = { member: MemberObject; last_active: string | null; signals: Array<"flagged" | "reported" | "timed_out" | "queued" | "automod">; former_name: string | null };
 

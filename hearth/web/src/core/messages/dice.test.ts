@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { describeRoll, rollLabel } from "./dice.ts";
-import { rollIn } from "./editor/shorthand.ts";
+import { contentFields, rollIn } from "./editor/shorthand.ts";
 
 test.each([
   ["/roll 2d6+3 Fire\nand smoke", "2d6+3 Fire\nand smoke"],
@@ -26,5 +26,11 @@ test("a screen reader hears the total, and then each die", () => {
     { notation: "1d4", negative: true, dice: [{ value: 2, dropped: false }], value: -2 },
     { notation: "5", negative: false, dice: [], value: 5 },
   ];
-  expect(describeRoll({ terms, total: 21 })).toBe("Rolled 21: 2d20 showing 18, dropped 9; minus 1d4 showing 2; plus 5.");
+  expect(describeRoll({ terms, total: 21, number: 1 })).toBe("Rolled 21: 2d20 showing 18, dropped 9; minus 1d4 showing 2; plus 5.");
+});
+
+test("a request carries the dice without the command, and never posts a bare /roll", () => {
+  expect(contentFields("/roll d20 Axe")).toEqual({ content: "d20 Axe", roll: true });
+  expect(contentFields("/roll").roll).toBe(true);
+  expect(contentFields("Hi")).toEqual({ content: "Hi" });
 });

@@ -80,6 +80,12 @@ export function rollIn(text: string): string | undefined {
   return /^\/(?:roll(?!\S)|r(?:oll)?(?=\s*\d*d[\d%]))(.*)/is.exec(text)?.[1]?.trim();
 }
 
+/** Return the fields with which a request sends a text. */
+export function contentFields(text: string): { content: string; roll?: true } {
+  const dice = rollIn(text);
+  return dice === undefined ? { content: text } : { content: dice || text, roll: true };
+}
+
 /** Return the message that a text stands for. */
 export function parseMessage(source: string, emoticons: boolean): MessageIntent {
   let content = (emoticons ? convertEmoticons(source) : source).trim();

@@ -7,7 +7,7 @@ import styles from "./Roll.module.css";
 
 export default function Roll(props: { roll: RollObject }): JSX.Element {
   return (
-    <div class={styles.roll} role="img" aria-label={describeRoll(props.roll)} dir="ltr">
+    <div class={styles.roll} role="img" aria-label={`${describeRoll(props.roll)} #${props.roll.number}`} dir="ltr">
       <b class={styles.total}>
         <Icon name="dice" />
         {props.roll.total}
@@ -29,6 +29,7 @@ export default function Roll(props: { roll: RollObject }): JSX.Element {
           )}
         </For>
       </div>
+      <small class={styles.number}>#{props.roll.number}</small>
     </div>
   );
 }
