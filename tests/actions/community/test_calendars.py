@@ -3,6 +3,7 @@
 import pytest
 
 from hearth.actions.community.scheduled_events import calendars
+from hearth.core.community.scheduled_events import lifecycle
 from hearth.core.errors import (
     EVENT_FINISHED,
     ROUTE_NOT_FOUND,
@@ -221,6 +222,17 @@ async def test_an_answer_for_a_past_date_brings_no_reminder(app: AppHarness) -> 
     app.take_events()
     await app.call(UPDATE, ANN, {"status": 4}, **at)
     assert await sent_reminders(app) == []
+
+
+async def test_old_dates_go_with_their_answers(app: AppHarness, monkeypatch) -> None:
+    monkeypatch.setattr(lifecycle, "PAST_DAYS", 1)
+    at = await plan(app, recurrence_rule=DAILY)
+    dates = await app.call("list_scheduled_event_occurrences", BOB, **at)
+    first = {"guild_scheduled_event_exception_id": int(dates[0]["event_exception_id"])}
+    await app.call("answer_scheduled_event_occurrence", BOB, {"response": 1}, **at, **first)
+    for day, count in (0, 1), (1, 0):
+        await hold(app, day)
+        assert len(await app.leader.metadata.member_attendances(GUILD, BOB)) == count
 
 
 async def test_a_full_calendar_keeps_what_its_user_attends(app: AppHarness, monkeypatch) -> None:

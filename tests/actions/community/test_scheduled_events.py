@@ -310,7 +310,6 @@ async def test_users_attend_a_series_or_single_dates(app: AppHarness) -> None:
     assert [item["attends"] for item in dates[:2]] == [False, True]
     assert [who for who, _ in await advance_to(app, 0)] == [ANN, CAT]
     await advance_to(app, HOUR)
-    assert await app.leader.metadata.occurrence_attendances(at["guild_scheduled_event_id"]) == []
     assert [who for who, _ in await advance_to(app, DAY - 60)] == [ANN, BOB]
     assert (await read(app, at, BOB))["user_rsvp"]["response"] == 1
     await app.call("leave_guild", BOB, guild_id=GUILD)
