@@ -9,7 +9,10 @@ import pytest
 from msgspec.structs import replace
 
 from hearth.actions.imports.export_writer import write_guild_export
+from hearth.actions.notifications.evaluator import NotificationEvaluator
+from hearth.actions.notifications.recipients import RecipientCache
 from hearth.core.bots.interactions.message_metadata import InteractionRecord
+from hearth.core.community.role_menus.models import MenuOption, RoleMenu
 from hearth.core.errors import (
     GUESTS_NOT_ALLOWED,
     INVALID_FORM,
@@ -28,6 +31,7 @@ from hearth.core.messages.events import MessageAck, MessageCreate
 from hearth.core.messages.expressions.emojis import Emoji
 from hearth.core.messages.expressions.stickers import Sticker
 from hearth.core.messages.models import Message
+from hearth.core.messages.reactions import ReactionEmoji
 from hearth.core.operator.exports import ExportProgress
 from hearth.core.permissions import GUEST_PERMISSIONS, P, resolve_permissions
 from hearth.core.serialization import timestamp
@@ -456,3 +460,38 @@ async def test_a_guest_counts_as_a_reader_of_what_is_moved_to_them(call: Call) -
     target, source = snapshot.channels[call.voice], snapshot.channels[TEXT]
     assert has_other_readers(snapshot, target, source=source)
     assert not has_other_readers(snapshot, snapshot.channels[call.other], source=source)
+
+
+async def test_system_messages_are_hidden(call: Call) -> None:
+    await call.do("create_pin", message_id=await call.say("Hi"))
+    assert len(await call.do("list_messages")) == 3
+    assert [each["content"] for each in await call.read()] == ["Hi"]
+
+
+async def test_a_page_and_a_role_menu_do_not_show_their_roles(call: Call) -> None:
+    page, offer = await call.say("Agenda", ANN), await call.say("Pick one", ANN)
+    await call.do("put_page", {"role_ids": [MODS]}, message_id=page)
+    leader = call.app.leader
+    aggregate = await leader.load_aggregate(GUILD)
+    option = MenuOption(role_id=MODS, emoji=ReactionEmoji(None, "👍"))
+    menu = RoleMenu(
+        id=offer,
+        guild_id=GUILD,
+        channel_id=call.voice,
+        author_id=ANN,
+        has_buttons=False,
+        single_select=False,
+        options=(option,),
+    )
+    async with aggregate.call_state.lock:
+        await leader.commit(aggregate, save=[menu])
+    assert str(MODS) in str(await call.do("get_message", message_id=offer))
+    assert f"'{MODS}'" not in str([await call.read(), call.guest.take()])
+
+
+async def test_no_notification_is_meant_for_a_guest(call: Call) -> None:
+    leader = call.app.leader
+    evaluator = NotificationEvaluator(leader, RecipientCache(leader))
+    aggregate = await leader.load_aggregate(GUILD)
+    assert evaluator.readable_channels(aggregate, CAT)
+    assert not evaluator.readable_channels(aggregate, call.gus)
