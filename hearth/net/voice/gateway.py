@@ -416,7 +416,11 @@ class VoiceGateway:
             for entity in (*commit.save, *commit.delete)
             if isinstance(entity, VoiceState | Member)
         ]
-        if commit.changes_visibility or any(entity.user_id in participants for entity in changed):
+        # A guest's permissions depend on their host, who may have left the call.
+        host_ids = {guest.guest_host_id for guest in snapshot.guests.values()}
+        if commit.changes_visibility or any(
+            entity.user_id in participants or entity.user_id in host_ids for entity in changed
+        ):
             for participant in list(participants.values()):
                 self._reconcile(participant, snapshot)
         if changed:

@@ -1,13 +1,15 @@
 """Timeouts and permissions of voice connections, on a test clock."""
 
 import pytest
+from msgspec.structs import replace
 
 from hearth.core.guilds.channels import Channel
+from hearth.core.guilds.members import Member
 from hearth.core.permissions import P
 from hearth.core.voice.ports import MICROPHONE, PRIORITY
 from hearth.net.voice.protocol import VoiceIdentify, VoiceResume
 from hearth.sfu.room import Peer
-from tests.support.integration.gateway import ANN, BOB, GUILD_ID, GatewayEnv
+from tests.support.integration.gateway import ANN, BOB, CAT, GUILD_ID, GatewayEnv
 from tests.support.integration.voice_connections import AWAY, TALK, VoiceEnv, voice_env
 
 __all__ = ["voice_env"]
@@ -22,6 +24,26 @@ async def test_users_who_do_not_connect_leave_the_channel(voice_env: VoiceEnv) -
     assert voice_env.places == {}
     # A token is valid for a minute.
     assert await voice_env.voice_gateway.join(wish) is None
+
+
+async def test_a_guest_loses_what_their_absent_host_loses(voice_env: VoiceEnv) -> None:
+    env = voice_env.gateway_env
+    participant, _ = await voice_env.enter(await voice_env.join(await env.connect(f"token{BOB}")))
+    role = await env.call("create_guild_role", ANN, {}, guild_id=GUILD_ID)
+    deny = {"type": 0, "deny": str(P.STREAM)}
+    at = {"channel_id": TALK, "overwrite_id": int(role.id)}
+    await env.call("set_channel_permission_overwrite", ANN, deny, **at)
+    aggregate = await env.runtime.load_aggregate(GUILD_ID)
+    host = Member(guild_id=GUILD_ID, user_id=CAT, joined_at_ms=0)
+    guest = replace(host, user_id=BOB, guest_channel_id=TALK, guest_host_id=CAT)
+    for saved, may_stream in (
+        ([host, guest], True),
+        ([replace(host, roles=(int(role.id),))], False),
+    ):
+        async with aggregate.call_state.lock:
+            await env.runtime.commit(aggregate, save=saved)
+        await env.settle()
+        assert participant.permissions.video_in == may_stream
 
 
 async def test_a_voice_token_expires(voice_env: VoiceEnv) -> None:
