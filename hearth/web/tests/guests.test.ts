@@ -9,6 +9,7 @@ import { actionsOf } from "../src/parts/messages/messageMenu.ts";
 import { userSections } from "../src/parts/users/menuItems.ts";
 import { permissionsIn } from "../src/store/guilds/channels.ts";
 import { members } from "../src/store/guilds/guilds.ts";
+import { userName } from "../src/store/users/users.ts";
 import { atPointer } from "../src/ui/Menu.tsx";
 import {
   ann,
@@ -64,6 +65,15 @@ test("other guests are no members", () => {
   arrive();
   receive("VOICE_STATE_UPDATE", { user_id: cat.id, guild_id: GUILD, channel_id: VOICE, member: member(asGuest(cat)) });
   expect(Object.keys(members[GUILD] ?? {})).toEqual([ann.id, bob.id]);
+});
+
+test("former guests can be told apart", () => {
+  const deleted = (id: bigint, guest: boolean) =>
+    userName({ username: `deleted_user_${id.toString(16)}`, global_name: null, guest });
+  const names = [1n, 2n, 3n].map((ms) => deleted((ms + 2n ** 38n) << 22n, true));
+  expect(new Set(names).size).toBe(3);
+  expect(names[0]).toMatch(/^Former guest \d+$/);
+  expect(deleted(1n, false)).toBe("Deleted user");
 });
 
 test("a guest doesn't ask for what the server would refuse", async () => {

@@ -6,6 +6,7 @@ export const guests = texts("guests", {
     title: "Join {channel}",
     intro: "You're invited to a call in {community}. You don't need an account.",
     name: "Your name",
+    nameHint: "After you leave, your messages stay in the chat without your name.",
     nameMissing: "Enter the name that the others will see.",
     knock: "Ask to join",
     tooMany: "Too many people have asked to join. Try again in a few minutes.",

@@ -11,6 +11,7 @@ export const shell = texts("shell", {
   notifications: "Notifications",
   muting: { mute: "Mute", unmute: "Unmute", unmuteEarly: "Unmute (muted until {until})" },
   deletedUser: "Deleted user",
+  formerGuest: "Former guest {number}",
   somebody: "Unknown user",
   removed: "You're no longer in {name}. You were removed, or the community was deleted.",
   empty: {

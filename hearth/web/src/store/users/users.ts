@@ -39,8 +39,12 @@ export function statusOf(id: Id): Status {
 /** Return whether a user is what remains of a deleted account. Nobody can choose such a name. */
 export const isDeleted = (user: Pick<User, "username"> | undefined): boolean => /^deleted_user_[0-9a-f]+$/.test(user?.username ?? "");
 
+/** Every guest's account is deleted, so a number must tell them apart in a chat. The username ends with their ID. */
+const guestNumber = (username: string): string => String(BigInt(username.replace("deleted_user_", "0x")) % 9973n);
+
 /** Return a user's display name, or their username. */
-export function userName(user: Pick<User, "username" | "global_name"> | undefined): string {
+export function userName(user: Pick<User, "username" | "global_name" | "guest"> | undefined): string {
+  if (user?.guest && isDeleted(user)) return shell.formerGuest({ number: guestNumber(user.username) });
   if (isDeleted(user)) return shell.deletedUser;
   return user ? user.global_name || user.username : shell.somebody;
 }

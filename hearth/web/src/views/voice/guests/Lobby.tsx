@@ -62,6 +62,7 @@ export function Lobby(props: { code: string }): JSX.Element {
             <Show when={!isWaiting()}>
               <TextField
                 label={text.lobby.name}
+                hint={text.lobby.nameHint}
                 autocomplete="nickname"
                 maxlength="32"
                 value={name()}
