@@ -9,6 +9,7 @@ from hearth.actions.guilds.invites import InviteScope, is_invite_expired
 from hearth.actions.guilds.roles import check_role_change
 from hearth.core.community.models import InviteTargets
 from hearth.core.errors import (
+    GUEST_LINK,
     MISSING_ACCESS,
     UNKNOWN_INVITE,
     UNKNOWN_INVITE_TARGETS,
@@ -166,6 +167,8 @@ async def _save_targets(
 
 async def _require_editable(scope: InviteScope, code: str) -> Invite:
     invite = await _require_invite(scope, code)
+    if invite.guest:  # Visitors have no account, so a list would keep nobody out.
+        raise ApiError(GUEST_LINK)
     if invite.inviter_id != scope.caller.user_id:
         roles = tuple(role_id for role_id in invite.role_ids if role_id in scope.snapshot.roles)
         scope.require(P.MANAGE_GUILD | (P.MANAGE_ROLES if roles else 0))

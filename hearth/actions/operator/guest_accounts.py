@@ -3,7 +3,7 @@
 from contextlib import suppress
 
 from hearth.actions.operator.account_deletion import delete_account
-from hearth.actions.users.guests.knocks import KNOCK_TTL_S, announce_knocks
+from hearth.actions.users.guests.knocks import KNOCK_TTL_S, announce_knocks, require_open_link
 from hearth.actions.users.guests.removal import remove_guest
 from hearth.core.errors import ApiError
 from hearth.core.guilds.members import Member
@@ -25,7 +25,7 @@ POLL_INTERVAL_S = 5.0
 # On a crash: a job repeats the step.
 async def end_guest_visits(runtime: Runtime) -> float | None:
     """End the knocks and visits that are due. Return when to look again, if any exist."""
-    _expire_knocks(runtime)
+    await _expire_knocks(runtime)
     visits = await runtime.metadata.list_guest_visits()
     visits = [visit for visit in visits if runtime.jobs.covers(visit.guild_id)]
     # A leader that is new to a guest gives them, and their hosts, time to reconnect.
@@ -37,10 +37,26 @@ async def end_guest_visits(runtime: Runtime) -> float | None:
     return POLL_INTERVAL_S if visits or runtime.voice.knocks else None
 
 
-def _expire_knocks(runtime: Runtime) -> None:
+async def _find_closed_links(runtime: Runtime) -> set[str]:
+    """Return the links that visitors have knocked with, and that no longer work."""
+    closed = {each.code for knocks in runtime.voice.knocks.values() for each in knocks.values()}
+    for code in [*closed]:
+        with suppress(ApiError):
+            await require_open_link(runtime, code)
+            closed.remove(code)
+    return closed
+
+
+async def _expire_knocks(runtime: Runtime) -> None:
+    """Drop the knocks that were abandoned, or that nobody can admit anymore."""
+    closed_links = await _find_closed_links(runtime)
     deadline = runtime.clock.now() - KNOCK_TTL_S
     for guild_id, knocks in [*runtime.voice.knocks.items()]:
-        expired = [knocks.pop(each.id) for each in [*knocks.values()] if each.seen_at < deadline]
+        expired = [
+            knocks.pop(each.id)
+            for each in [*knocks.values()]
+            if each.seen_at < deadline or (each.state == "waiting" and each.code in closed_links)
+        ]
         if not knocks:
             del runtime.voice.knocks[guild_id]
         if aggregate := runtime.jobs.covers(guild_id) and runtime.aggregates.get(guild_id):

@@ -18,7 +18,7 @@ GUEST_LINK_PERMISSIONS = P.CREATE_INSTANT_INVITE | P.CONNECT | P.INVITE_GUESTS
 
 MAX_GUEST_LINK_AGE_S = 7 * 86_400
 
-_SEPARATORS = re.compile(r"[^\w\n]|_")
+_SEPARATORS = re.compile(r"[\W_]")
 
 
 class GuestVisit(Struct, frozen=True, gc=False, kw_only=True):
@@ -104,7 +104,7 @@ def is_host(snapshot: Snapshot, user_id: int, channel_id: int | None) -> bool:
 
 def host_sessions(snapshot: Snapshot, channel_id: int | None) -> frozenset[tuple[str, int]]:
     """Return the gateway sessions with which hosts are in a call, and when they joined."""
-    states = snapshot.voice_states.values()
+    states = (s for s in snapshot.voice_states.values() if s.channel_id == channel_id)
     return frozenset(
         (s.session, s.joined_at_ms) for s in states if is_host(snapshot, s.user_id, channel_id)
     )
@@ -116,7 +116,8 @@ def accepts_knocks(snapshot: Snapshot, channel: Channel) -> bool:
     return allows_guests(snapshot, channel) and not is_locked
 
 
-def name_shapes(names: str) -> list[str]:
+def name_shapes(names: str) -> str:
     """Return what each line looks like at a glance, without case, accents and punctuation."""
-    # A capital I looks like an l.
-    return _SEPARATORS.sub("", skeleton(names)).replace("i", "l").split("\n")
+    # A table is several times as fast on a long list. A capital I looks like an l.
+    shapes = {char: _SEPARATORS.sub("", skeleton(char)).replace("i", "l") for char in {*names}}
+    return names.translate(str.maketrans(shapes | {"\n": "\n"}))

@@ -1,6 +1,6 @@
 """The rendered members of one guild, so that logins and searches do little work per member."""
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from itertools import count, filterfalse, islice
 
 import msgspec
@@ -12,6 +12,7 @@ from hearth.core.guilds.members import Member, member_object
 from hearth.core.guilds.models import Snapshot
 from hearth.core.guilds.partial import find_bots
 from hearth.core.users.models import User
+from hearth.core.voice.guests import name_shapes
 from hearth.runtime.caches.users import UserCache
 from hearth.util.batches import YIELD_BATCH_SIZE
 
@@ -43,12 +44,13 @@ class MemberChunk(Struct, gc=False):
         return self.array
 
 
-class _NameChunk(Struct, frozen=True, gc=False):
+class _NameChunk(Struct, gc=False):
     """The folded names of consecutive members, with the objects they were made from."""
 
     users: list[User | None]
     nicks: list[str | None]
     names: list[str]
+    shapes: str | None = None
 
 
 class _Derived(Struct, gc=False):
@@ -121,6 +123,19 @@ class MemberCache:
 
     def folded_names(self, snapshot: Snapshot) -> Iterator[Iterator[tuple[int, str]]]:
         """Yield each member's ID and folded names, in chunks between which the caller may await."""
+        for user_ids, chunk in self._name_chunks(snapshot):
+            yield zip(user_ids, chunk.names, strict=True)
+
+    def name_shapes(self, snapshot: Snapshot) -> Iterator[str]:
+        """Yield the shapes of all names but guests' in chunks, each between two line breaks."""
+        for _, chunk in self._name_chunks(snapshot):
+            if chunk.shapes is None:
+                pairs = zip(chunk.users, chunk.names, strict=True)
+                names = "".join(names for user, names in pairs if not (user and user.guest))
+                chunk.shapes = name_shapes(names) + "\n"
+            yield chunk.shapes
+
+    def _name_chunks(self, snapshot: Snapshot) -> Iterator[tuple[Iterable[int], _NameChunk]]:
         remaining = scan_traits(snapshot.members)
         for index in count():
             batch = dict(islice(remaining, YIELD_BATCH_SIZE))
@@ -135,7 +150,7 @@ class MemberCache:
                     for user, nick in zip(map(self._get_user, batch), nicks, strict=True)
                 ]
                 cached = self._names[index] = _NameChunk(users, nicks, names)
-            yield zip(batch, cached.names, strict=True)
+            yield batch, cached
 
     def prune(self) -> None:
         """Free everything that is cheap to rebuild."""

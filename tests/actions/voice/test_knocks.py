@@ -8,15 +8,20 @@ from typing import Any
 
 import pytest
 
-from hearth.actions.operator.guest_accounts import GUEST_GRACE_S, end_guest_visits
+from hearth.actions.operator.guest_accounts import GUEST_GRACE_S, end_guest_visits, erase_guest
+from hearth.actions.users.auth.passwords import make_credential
+from hearth.actions.users.auth.tokens import hash_ip_address
 from hearth.actions.users.guests import knocks
 from hearth.config.sections import RegistrationConfig
 from hearth.core import errors
 from hearth.core.errors import ApiError, ErrorSpec
+from hearth.core.guilds.members import Hold
+from hearth.core.operations import SYSTEM
 from hearth.core.permissions import P
 from hearth.core.serialization import timestamp
-from hearth.core.users.models import User
+from hearth.core.users.models import Credential, User
 from hearth.core.voice.guests import GuestKnocksUpdate
+from hearth.runtime.dispatch import dispatch
 from tests.support.actions.accounts import PASSWORD, call_with_token, field_error, log_in
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
 from tests.support.actions.automod import NAMES, rule
@@ -219,6 +224,14 @@ async def test_a_closed_link_stops_knocks_and_admissions(
     assert await call.refusal() is error
     assert await call.refusal("n" * 22) is error
     await app.expect_error(error, "admit_guest", BOB, **path)
+    await app.run_job(end_guest_visits)
+    assert [each.knocks for each in call.announced()] == [[]]
+
+
+async def test_a_link_gets_no_list_of_users_later(app: AppHarness, call: Call) -> None:
+    body = {"target_users_file": f"user_id\n{BOB}"}
+    name = "update_invite_target_users"
+    await app.expect_error(errors.GUEST_LINK, name, ANN, body, code=call.code)
 
 
 async def test_a_locked_room_takes_no_knocks(app: AppHarness, call: Call) -> None:
@@ -243,6 +256,9 @@ async def test_repeated_requests_make_one_knock_and_one_account(
     assert call.announced() == []
     await app.assert_unchanged(before, "knock")
     await app.call("admit_guest", BOB, **path)
+    await app.call("admit_guest", BOB, **path)
+    # As after a commit whose confirmation was lost.
+    app.leader.voice.knocks[GUILD][path["knock"]].state = "waiting"
     await app.call("admit_guest", BOB, **path)
     assert [each.id for each in call.announced()[-1].knocks] == [second["knock"]]
     status = await call.knock()
@@ -291,6 +307,8 @@ async def test_a_knock_that_is_dropped_comes_back_with_its_next_request(
     app: AppHarness, call: Call
 ) -> None:
     path = await call.wait()
+    await app.run_job(end_guest_visits)
+    assert call.announced() == []
     app.clock.seconds += knocks.KNOCK_TTL_S + 1
     await app.run_job(end_guest_visits)
     assert [each.knocks for each in call.announced()] == [[]]
@@ -304,6 +322,7 @@ async def test_a_denial_is_final_for_that_knock_only(app: AppHarness, call: Call
     path = await call.wait()
     await app.call("deny_knock", BOB, **path)
     assert [each.knocks for each in call.announced()] == [[]]
+    await call_with_token(app, None, "withdraw_knock", {"key": KEY}, code=call.code)
     assert (await call.knock())["state"] == "denied"
     await app.expect_error(errors.UNKNOWN_KNOCK, "admit_guest", BOB, **path)
     await call.admit("2" * 22)
@@ -337,6 +356,24 @@ async def test_a_name_cannot_pass_for_a_members(app: AppHarness, call: Call) -> 
     await call.admit()
     for name in "Bob K.", "Gus", "山田":
         assert (await call.knock(name * 8 + "k" * 6, name))["state"] == "waiting"
+
+
+@pytest.mark.parametrize("name", ["Søren", "Łukasz", "Weiß", "サクラ", "Алёна", "أحمد", "민준"])
+async def test_a_members_new_name_is_taken_in_any_script(
+    app: AppHarness, call: Call, name: str
+) -> None:
+    await call.knock("2" * 22, name)
+    await app.call("update_guild_member", ANN, {"nick": name}, user_id=CAT, **WHERE)
+    assert await call.refusal(KEY, name) is errors.INVALID_FORM
+
+
+async def test_refused_names_use_up_the_limit_and_reuse_the_members_shapes(
+    app: AppHarness, call: Call, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    assert await call.refusal(KEY, "bob") is errors.INVALID_FORM
+    monkeypatch.delattr("hearth.runtime.caches.members.name_shapes")
+    refusals = [await call.refusal(KEY, "bob") for _ in range(20)]
+    assert refusals == [errors.INVALID_FORM] * 19 + [errors.RATE_LIMITED]
 
 
 # The visit
@@ -387,16 +424,32 @@ async def test_who_may_remove_a_guest(app: AppHarness, call: Call) -> None:
 
 async def test_a_ban_keeps_the_address_out_until_it_is_lifted(app: AppHarness, call: Call) -> None:
     guest_id, token = await call.admit()
+    spare = await call.wait("s" * 22)
     await app.call("ban_user_from_guild", ANN, user_id=guest_id, **WHERE)
+    app.take_events()
+    await app.expect_error(errors.BANNED, "admit_guest", BOB, **spare)
     assert await app.entry.tokens.authenticate(token) is None
     await sweep(app)
     assert (await stored_user(app, guest_id)).global_name == "Gus"
     assert await call.refusal("2" * 22) is errors.BANNED
     assert (await call.knock("2" * 22, address=ELSEWHERE))["state"] == "waiting"
+    address = hash_ip_address(app.leader, HOME)
+    assert address is not None
+    assert await app.leader.metadata.is_address_banned(GUILD, address)
+    assert not await app.leader.metadata.is_address_banned(GUILD + 1, address)
     await app.call("unban_user_from_guild", ANN, user_id=guest_id, **WHERE)
     await sweep(app)
     await assert_gone(app, guest_id, token)
     await call.wait("3" * 22)
+
+
+@pytest.mark.parametrize("name", ["delete_guild_member", "ban_user_from_guild"])
+async def test_an_undo_makes_no_member_of_a_guest(app: AppHarness, call: Call, name: str) -> None:
+    guest_id, token = await call.admit()
+    await app.call(name, ANN, user_id=guest_id, **WHERE)
+    await app.call("undo_moderator_actions", ANN, {"user_id": ANN}, **WHERE)
+    await sweep(app, GUEST_GRACE_S)
+    await assert_gone(app, guest_id, token)
 
 
 @pytest.mark.parametrize(("address", "is_blocked"), [(HOME, True), ("172.17.0.1", False)])
@@ -473,6 +526,16 @@ async def test_a_guest_stays_with_their_name_and_messages(app: AppHarness, call:
     assert (await log_in(app, "gus"))["user_id"] == str(guest_id)
 
 
+async def test_a_job_that_is_late_erases_only_a_former_guest(app: AppHarness, call: Call) -> None:
+    present_id, _ = await call.admit()
+    banned_id, _ = await call.admit("2" * 22)
+    await app.call("ban_user_from_guild", ANN, user_id=banned_id, **WHERE)
+    await app.call("leave_guild", CAT, **WHERE)
+    for user_id in present_id, banned_id, CAT:
+        await dispatch(app.leader, erase_guest, SYSTEM, {"user_id": user_id})
+        assert not (await stored_user(app, user_id)).is_deleted
+
+
 async def test_staying_has_the_checks_of_a_registration(app: AppHarness, call: Call) -> None:
     guest_id, token = await call.admit()
     form = await ordinary_invite(app)
@@ -492,6 +555,34 @@ async def test_staying_has_the_checks_of_a_registration(app: AppHarness, call: C
     assert await app.entry.tokens.authenticate(token) is not None
 
 
+async def test_staying_escapes_no_sanction_and_no_raid_mode(app: AppHarness, call: Call) -> None:
+    guest_id, token = await call.admit()
+    until = timestamp(app.leader.wall_ms() + 600_000)
+    for body in {"mute": True}, {"communication_disabled_until": until}:
+        await app.call("update_guild_member", ANN, body, user_id=guest_id, **WHERE)
+    await app.call("update_raid_protection", ANN, {"active": True}, **WHERE)
+    await call_with_token(app, token, "stay_as_member", await ordinary_invite(app))
+    member = await app.call("get_guild_member", ANN, user_id=guest_id, **WHERE)
+    assert (member["communication_disabled_until"], member["mute"]) == (until, True)
+    assert (await app.snapshot()).members[guest_id].holds & Hold.QUEUE
+
+
+async def test_a_guest_who_is_removed_meanwhile_cannot_stay(
+    app: AppHarness, call: Call, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    guest_id, token = await call.admit()
+
+    async def hash_slowly(user_id: int, password: str) -> Credential:
+        await app.call("remove_guest", BOB, user_id=guest_id, **WHERE)
+        return await make_credential(user_id, password)
+
+    monkeypatch.setattr("hearth.actions.users.guests.stay.make_credential", hash_slowly)
+    with pytest.raises(ApiError):
+        await call_with_token(app, token, "stay_as_member", await ordinary_invite(app))
+    await sweep(app)
+    await assert_gone(app, guest_id, token)
+
+
 async def test_a_crash_while_staying_leaves_a_member_or_nothing(
     app: AppHarness, call: Call, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -504,6 +595,8 @@ async def test_a_crash_while_staying_leaves_a_member_or_nothing(
             await call_with_token(app, token, "stay_as_member", form)
         switch.left = inf
         await restart(app)
+        caller = await app.entry.tokens.authenticate(token)
+        assert caller is None or (await stored_user(app, guest_id)).guest
         if guest_id in (await app.snapshot()).voice_states:
             await app.call(
                 "update_guild_member", ANN, {"channel_id": None}, user_id=guest_id, **WHERE

@@ -33,6 +33,7 @@ from hearth.core.ids import created_ms
 from hearth.core.operations import ANONYMOUS, SYSTEM, operation
 from hearth.core.patch import FieldChange
 from hearth.core.rate_limits import Rate
+from hearth.core.text.words import fold
 from hearth.core.users.auth.login_methods import base64url
 from hearth.core.users.models import Token, User
 from hearth.core.users.usernames import RESERVED
@@ -151,7 +152,7 @@ async def renew_knock(scope: SystemGuildScope, body: KnockRequest) -> KnockStatu
     knock_id, secret = _derive(runtime, body.code, body.key)
     known = _find_knock(scope, knock_id)
     try:
-        invite = await _require_open_link(scope, body.code)
+        invite = await require_open_link(runtime, body.code)
     except ApiError:
         # This visitor's own admission may have just used up the link.
         if visit := await runtime.metadata.find_guest_visit(knock_id):
@@ -188,13 +189,18 @@ def _list_waiting(runtime: Runtime, guild_id: int, channel_id: int) -> list[Knoc
     return [each for each in knocks if each.state == "waiting" and each.channel_id == channel_id]
 
 
-async def _require_open_link(scope: GuildScope, code: str) -> Invite:
+async def require_open_link(runtime: Runtime, code: str) -> Invite:
     """Return a guest link that works. Pauses and raids stop guests too."""
-    invite, snapshot, _ = await find_invite(scope.runtime, code, allow_guest_link=True)
-    require_invites_enabled(snapshot, scope.runtime.wall_ms())
-    if is_raid_active(snapshot.required_guild, scope.runtime.wall_ms()):
+    invite, snapshot, _ = await find_invite(runtime, code, allow_guest_link=True)
+    require_invites_enabled(snapshot, runtime.wall_ms())
+    if is_raid_active(snapshot.required_guild, runtime.wall_ms()):
         raise ApiError(INVITES_PAUSED)
     return invite
+
+
+async def _require_not_banned(scope: GuildScope, address: bytes | None) -> None:
+    if address and await scope.runtime.metadata.is_address_banned(scope.guild.id, address):
+        raise ApiError(BANNED)
 
 
 async def _add_knock(scope: GuildScope, invite: Invite, body: KnockRequest) -> Knock:
@@ -210,8 +216,7 @@ async def _add_knock(scope: GuildScope, invite: Invite, body: KnockRequest) -> K
     # Behind a proxy or a published port, all visitors share one private address.
     if is_private(body.address.partition("/")[0]):
         address = None
-    if address is not None and await runtime.metadata.is_address_banned(guild_id, address):
-        raise ApiError(BANNED)
+    await _require_not_banned(scope, address)
     await _check_name(scope, body.name)
     if len(_list_waiting(runtime, guild_id, invite.channel_id)) >= MAX_WAITING_KNOCKS:
         raise ApiError(MAX_KNOCKS)
@@ -231,23 +236,22 @@ async def _add_knock(scope: GuildScope, invite: Invite, body: KnockRequest) -> K
 
 async def _check_name(scope: GuildScope, name: str) -> None:
     """Reject a name that AutoMod objects to, or that looks official or like a member's."""
-    [shape] = name_shapes(name)
+    shape = name_shapes(fold(name))  # Members' names are folded too.
     if not shape:
         raise invalid_form((("name",), "NAME_INVALID_CHARACTERS", "Use a letter or a digit."))
     visitor = Member(guild_id=scope.guild.id, user_id=0, joined_at_ms=0)
     user = User(id=0, username=name)
     if await find_profile_violation(scope, visitor, user=user):
         raise invalid_form((("name",), "NAME_BLOCKED", "This community doesn't allow this name."))
-    if shape in name_shapes("\n".join(RESERVED)) or await _is_members_name(scope, shape):
+    if shape in map(name_shapes, RESERVED) or await _is_members_name(scope, shape):
         message = "This name is taken. Add your last name or an initial."
         raise invalid_form((("name",), "NAME_TAKEN", message))
 
 
 async def _is_members_name(scope: GuildScope, shape: str) -> bool:
-    # A guest who has closed their tab must be able to use their name again.
-    for chunk in scope.aggregate.member_cache.folded_names(scope.snapshot):
-        names = "".join(names for id, names in chunk if not scope.aggregate.user(id).guest)
-        if shape in name_shapes(names):
+    # Guests don't count: one who has closed their tab must be able to use their name again.
+    for shapes in scope.aggregate.member_cache.name_shapes(scope.snapshot):
+        if f"\n{shape}\n" in shapes:
             return True
         await asyncio.sleep(0)
     return False
@@ -292,7 +296,8 @@ async def admit_guest(scope: ChannelScope, knock: str) -> None:
     """Let a visitor in, which creates their account. The caller must be a member in the call."""
     known = _require_knock(scope, knock, "admitted")
     if known.state == "waiting" and not await scope.runtime.metadata.find_guest_visit(knock):
-        invite = await _require_open_link(scope, known.code)
+        invite = await require_open_link(scope.runtime, known.code)
+        await _require_not_banned(scope, known.address)  # The ban may be newer than the knock.
         if is_full(scope.snapshot, scope.channel, user_id=0):
             raise ApiError(CALL_FULL)
         await _create_guest(scope, known, invite)
