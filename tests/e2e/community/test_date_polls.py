@@ -58,7 +58,7 @@ async def test_a_date_is_found_and_declined(server: Server, browser: Browser) ->
 
     for index in (0, 1):
         await here.nth(index).click()
-    await expect(here).to_contain_text(["1 of 1 voter", "1 of 1 voter", "0 of 1 voter"])
+    await expect(here).to_contain_text(["1 vote", "1 vote", "0 votes"])
     await button(poll, "1 voter").click()
     voters = page.get_by_role("dialog", name="Voters")
     await voters.get_by_label("Answer").select_option(label="Not voted")

@@ -26,6 +26,7 @@ export default function Poll(props: { message: Message }): JSX.Element {
   const counts = () => poll().results?.answer_counts ?? [];
   const total = () => counts().reduce((sum, one) => sum + one.count, 0);
   const voters = () => poll().results?.voter_count;
+  const tally = (votes: number, count = voters() ?? 0) => (count > 1 ? text.ofPeople({ votes, count }) : text.votes({ count: votes }));
   const hasTimes = createMemo(() => poll().answers.some((one) => answerMs(one.poll_media.text)));
   const mine = () => myAnswers(poll());
   const canVote = () => !ended() && !isGuestPage;
@@ -81,7 +82,7 @@ export default function Poll(props: { message: Message }): JSX.Element {
               <Show when={decided() || peeking()}>
                 <Show
                   when={voters() === undefined}
-                  fallback={<span class={styles.count}>{text.ofPeople({ votes: count(), count: voters() ?? 0 })}</span>}
+                  fallback={<span class={`${styles.count} ${styles.people}`}>{tally(count())}</span>}
                 >
                   <span class={styles.count}>{text.votes({ count: count() })}</span>
                   <b class={styles.share}>{text.share({ percent: percent() })}</b>

@@ -15,7 +15,7 @@ export default function Result(props: { message: Message }): JSX.Element {
   const won = () => field("victor_answer_id") !== undefined;
   const tally = () => {
     const [votes, voters] = [Number(field("victor_answer_votes")), Number(field("total_voters"))];
-    if (voters) return won() ? text.result.wonPeople({ votes, count: voters }) : text.people({ count: voters });
+    if (voters) return won() && voters > 1 ? text.result.wonPeople({ votes, count: voters }) : text.people({ count: voters });
     return won() ? text.result.won({ votes, count: total() }) : text.votes({ count: total() });
   };
   const view = () =>
