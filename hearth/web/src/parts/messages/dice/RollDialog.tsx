@@ -6,6 +6,7 @@ import { Button } from "../../../ui/Button.tsx";
 import { Dialog } from "../../../ui/Dialog.tsx";
 import { TextField } from "../../../ui/Field.tsx";
 import { type Preset, Presets, WithPresets } from "../../../ui/fields/Presets.tsx";
+import { touch } from "../../../ui/media.ts";
 
 const text = dice.form;
 
@@ -32,7 +33,8 @@ export default function RollDialog(props: { onSend: (written: Written) => void; 
       onClose={props.onClose}
       onSubmit={roll}
       actions={
-        <Button type="submit" kind="primary" disabled={!notation().trim()}>
+        // A phone's keyboard would cover the common dice.
+        <Button type="submit" kind="primary" autofocus={touch()} disabled={!notation().trim()}>
           {text.roll}
         </Button>
       }
