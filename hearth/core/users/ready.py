@@ -25,6 +25,7 @@ class ReadyData(Struct, frozen=True, gc=False, kw_only=True):
     """The users who see this user's presence outside guilds."""
     security_alert_id: int = 0
     """The newest alert in the user's security history."""
+    has_characters: bool = False
 
 
 class TokenOwner(Struct, frozen=True, gc=False):

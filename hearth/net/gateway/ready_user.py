@@ -66,6 +66,7 @@ class ReadyUserData(Struct):
     """The presences of friends, and of the other users of open DMs."""
     sessions: list[SessionObject] = []
     security_alert_id: int = 0
+    has_characters: bool = False
 
 
 async def load_user_data(
@@ -89,6 +90,7 @@ async def load_user_data(
         notifications=render_notification_settings(runtime, personal, guild_ids),
         read_states=await build_read_states(runtime, user_id, personal, aggregates, channel_ids),
         security_alert_id=login_data.security_alert_id,
+        has_characters=login_data.has_characters,
     )
 
 
@@ -128,6 +130,8 @@ def fill_ready(
     d["sessions"] = user_data.sessions
     if user_data.security_alert_id:
         d["security_alert_id"] = str(user_data.security_alert_id)
+    if user_data.has_characters:
+        d["has_characters"] = True
     if runtime.settings.sticker_packs:
         d["has_sticker_packs"] = True
     if not flags & Capability.LAZY_USER_NOTES:

@@ -560,6 +560,7 @@ async def test_a_login_reads_everything_about_a_user_together(populated: SqlMeta
             personal=await populated.user_state(user_id),
             watchers=await populated.presence_watchers(user_id),
             security_alert_id=entities.security_event.id if user_id == ANN else 0,
+            has_characters=user_id == ANN,
         )
     [ann], [bot_user] = await populated.users([ANN]), await populated.users([BOT])
     assert await populated.token_owner(entities.token.hash) == TokenOwner(ann, mfa=True, flags=0)

@@ -8,6 +8,7 @@ from playwright.async_api import Browser, Locator, Page, expect
 from hearth.core.permissions import P
 from tests.support.e2e.browser import WebUser
 from tests.support.e2e.messages import button, choose, guild_and_channel
+from tests.support.e2e.phone import PHONE
 from tests.support.harness import Client, Server
 
 CHARACTERS = "/users/@me/characters"
@@ -154,6 +155,67 @@ async def test_nothing_is_posted_under_another_name(
     await page.locator("[data-composer]").press("Enter")
     await expect(failed).to_have_count(1)
     assert (await list_posted(bob, channel))[-1] == ("Kira", "queued")
+
+
+async def test_a_prefix_waits_for_the_list_on_a_new_device(
+    server: Server, browser: Browser, clients: Any
+) -> None:
+    ann = clients("ann")
+    guild, channel = await guild_and_channel(ann)
+    user = await WebUser.open(browser, server, "ann", path=f"/channels/{guild}/{channel}")
+    page = user.page
+    await user.say("no characters yet")
+    await expect(page.locator("[data-pending]")).to_have_count(0)
+    requests = "performance.getEntriesByType('resource').map(({ name }) => name)"
+    assert not [url for url in await page.evaluate(requests) if url.endswith(CHARACTERS)]
+
+    await page.route(f"**{CHARACTERS}", lambda route: route.abort())
+    await page.goto("about:blank")
+    await create_character(ann, "Kira", "k:")
+    await page.goto(f"{server.url}/channels/{guild}/{channel}")
+    await user.connected()
+    await page.locator("[data-composer]").fill("k: a secret")
+    await page.locator("[data-composer]").press("Enter")
+    await expect(page.locator("[data-pending]")).to_have_count(1)
+    async with page.expect_request(f"**{CHARACTERS}"):
+        await page.reload()
+    await page.unroute(f"**{CHARACTERS}")
+    await expect(message(page, "a secret")).to_contain_text("Kira")
+    await expect(page.locator("[data-pending]")).to_have_count(0)
+    assert (await list_posted(ann, channel))[-1] == ("Kira", "a secret")
+
+
+async def test_a_prefix_is_not_text_where_characters_were_never_allowed(
+    server: Server, browser: Browser, clients: Any
+) -> None:
+    bob = clients("bob")
+    guild, channel = await guild_and_channel(bob)
+    await create_character(bob, "Kira", "k:")
+    page = (await WebUser.open(browser, server, "bob", path=f"/channels/{guild}/{channel}")).page
+    await page.locator("[data-composer]").fill("k: on purpose")
+    await expect(page.get_by_text("characters aren't allowed here")).to_be_visible()
+    await button(page, "Send the prefix as text").click()
+    await page.locator("[data-composer]").press("Enter")
+    await expect(message(page, "k: on purpose")).to_be_visible()
+    await expect(page.locator("[data-pending]")).to_have_count(0)
+    assert (await list_posted(bob, channel))[-1] == (None, "k: on purpose")
+
+
+async def test_the_account_fits_beside_a_long_name_on_a_phone(
+    server: Server, browser: Browser, clients: Any
+) -> None:
+    ann = clients("ann")
+    guild, channel = await guild_and_channel(ann)
+    await ann.patch(f"/guilds/{guild}/members/@me", {"nick": "W" * 32})
+    body = {"content": "Halt", "character_id": await create_character(ann, "M" * 80, "m:")}
+    await ann.post(f"/channels/{channel}/messages", body)
+    screen = PHONE | {"viewport": {"width": 360, "height": 700}}
+    user = await WebUser.open(browser, server, "bob", path=f"/channels/{guild}/{channel}", **screen)
+    account = message(user.page, "Halt").get_by_text("W" * 32)
+    for density in ("cozy", "compact"):
+        await user.page.locator("html").evaluate("(root, to) => root.dataset.density = to", density)
+        await expect(account).to_be_in_viewport(ratio=0.99)
+        assert await account.evaluate("tag => tag.offsetWidth") > 80
 
 
 async def test_a_forum_post_starts_as_a_character(

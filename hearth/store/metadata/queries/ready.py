@@ -24,6 +24,7 @@ from hearth.store.metadata.queries.users import USERS
 from hearth.store.sql.database import MAX_BATCH_KEYS, SqlConnection
 
 _GUILDS, _DMS, _ACCOUNT, _FACTOR, _ADDRESS, _RELATIONSHIPS, _OTHERS, _ALERT = range(8)
+_CHARACTERS = 8
 
 _LISTS = {_GUILDS: ("guild_id", "members"), _DMS: ("channel_id", "recipients")}
 _ROWS = {
@@ -59,6 +60,7 @@ _PROBE_QUERIES = [
     *(_exists_query(kind, tables) for kind, tables in _ROWS.items()),
     f"SELECT user_id, {_ALERT}, max(id) FROM security_events"  # noqa: S608
     " WHERE {user} AND alert = 1 GROUP BY user_id",
+    f"SELECT DISTINCT user_id, {_CHARACTERS}, 0 FROM characters WHERE {{user}}",  # noqa: S608
 ]
 
 
@@ -152,9 +154,12 @@ class ReadyQueries(BaseQueries):
         probed = await self._database.read_batched(_probe_all, user_id) or {}
         guild_ids = probed.get(_GUILDS, [])
         (alert_id,) = probed.get(_ALERT, [0])
-        if probed.keys() <= {_GUILDS, _ALERT}:
-            return ReadyData(guild_ids=guild_ids, security_alert_id=alert_id)
-        kinds = frozenset(probed) - {_ALERT} - ({_DMS} if bot else set[int]())
+        has_characters = _CHARACTERS in probed
+        if probed.keys() <= {_GUILDS, _ALERT, _CHARACTERS}:
+            return ReadyData(
+                guild_ids=guild_ids, security_alert_id=alert_id, has_characters=has_characters
+            )
+        kinds = frozenset(probed) - {_ALERT, _CHARACTERS} - ({_DMS} if bot else set[int]())
         clause = await self._database.read_batched(_load_details, (user_id, kinds), consistent=True)
         assert clause is not None
         return replace(
@@ -162,6 +167,7 @@ class ReadyQueries(BaseQueries):
             guild_ids=guild_ids,
             private_ids=probed.get(_DMS, []),
             security_alert_id=alert_id,
+            has_characters=has_characters,
         )
 
     async def aggregate_ids(self, user_id: int) -> tuple[list[int], list[int]]:

@@ -48,6 +48,7 @@ export const characters = texts("characters", {
     manage: "Manage characters",
     posting: "Posting as {name}",
     deleted: "You can't post as {name}, because you deleted this character.",
-    notAllowed: "You can't post as {name}, because characters aren't allowed here.",
+    notAllowed:
+      "You can't post as {name}, because characters aren't allowed here. A moderator can give you the “Use characters” permission.",
   },
 });

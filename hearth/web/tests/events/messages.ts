@@ -3,8 +3,7 @@ import { createRoot } from "solid-js";
 import { watchDeletion } from "../../src/store/messages/deletions.ts";
 import { expect } from "vitest";
 import { MessageFlag } from "../../src/core/api/types.ts";
-import { characters } from "../../src/store/messages/characters.ts";
-import { isListCurrent, noteLoaded } from "../../src/store/messages/characterUpdates.ts";
+import { characters, isListCurrent, noteLoaded } from "../../src/store/messages/characters.ts";
 import { libraryVersion } from "../../src/store/messages/gifs/library.ts";
 import { messages, stretches, view } from "../../src/store/messages/messages.ts";
 import { enqueue, outgoingIn } from "../../src/store/messages/outbox.ts";
@@ -224,10 +223,11 @@ export const messageRows: Table = {
     MESSAGE_DELETE: changesSaved({ channel_id: TEXT, id: M1 }, [null, "b"]),
     MESSAGE_DELETE_BULK: changesSaved({ channel_id: TEXT, ids: [M3, M2] }, ["a", null]),
   },
-  "store/messages/characterUpdates.ts": {
+  "store/messages/characters.ts": {
     READY({ sets }) {
       noteLoaded([]);
-      sets(ready(), isListCurrent, false);
+      sets(ready({ has_characters: true }), isListCurrent, false);
+      sets(ready(), isListCurrent, true);
     },
     USER_CHARACTERS_UPDATE({ sets }) {
       const character = (id: string, name: string) => ({ id, name, avatar: null, tags: [] });

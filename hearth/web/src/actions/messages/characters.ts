@@ -1,19 +1,14 @@
-// Loads, changes and imports the user's characters.
+// Changes and imports the user's characters.
 import { request } from "../../api/client.ts";
 import { Refusal } from "../../core/api/refusal.ts";
 import type { CharacterImportObject } from "../../core/api/schema.ts";
 import type { Id, OwnCharacter } from "../../core/api/types.ts";
 import { apply } from "../../store/index.ts";
-import { characterChanges, noteLoaded } from "../../store/messages/characterUpdates.ts";
-import { fresh } from "../shell/fresh.ts";
+import { loadCharacters } from "./characterList.ts";
 
 const PATH = "/users/@me/characters";
 
 const note = (character: OwnCharacter) => apply("USER_CHARACTERS_UPDATE", { id: character.id, character });
-
-export async function loadCharacters(): Promise<void> {
-  noteLoaded(await fresh(() => request<OwnCharacter[]>("GET", PATH), characterChanges));
-}
 
 /** The avatar is a data URI, or null to remove it. */
 type CharacterForm = Partial<Pick<OwnCharacter, "name" | "tags" | "avatar">>;

@@ -5,7 +5,7 @@ import { ProxyRefusal } from "../../api/proxy.ts";
 import { Refusal } from "../../core/api/refusal.ts";
 import { createdMs, makeNonce, newer } from "../../core/api/snowflake.ts";
 import { type Id, type Message, MessageFlag } from "../../core/api/types.ts";
-import { contentFields } from "../../core/messages/editor/shorthand.ts";
+import { contentFields, parseMessage } from "../../core/messages/editor/shorthand.ts";
 import { lastServerTime, serverNow } from "../../core/time/serverClock.ts";
 import { composer } from "../../i18n/composer.ts";
 import { bridgedChannel, channels } from "../../store/guilds/channels.ts";
@@ -50,7 +50,10 @@ import type { Recorded } from "./media/recording.ts";
 import { addFile, cancelUpload, startUpload } from "./media/uploads.ts";
 import { keepsOrder, nextToSend } from "./order.ts";
 import { sawNotice } from "../../store/community/notice.ts";
-import { noteCharacterUse, restoreSpeaker } from "../../store/messages/characters.ts";
+import { brief, characters, restoreSpeaker } from "../../store/messages/characters.ts";
+import { matchPrefix } from "../../core/messages/prefixes.ts";
+import { emoticons } from "../../store/shell/prefs.ts";
+import { requirePrefixes } from "./characterList.ts";
 
 const FIRST_WAIT_MS = 300;
 const LONGEST_WAIT_MS = 4000;
@@ -78,7 +81,7 @@ let wake: (() => void)[] = [];
 
 /** The parts of a message that a person chooses. */
 export type Written = Partial<
-  Pick<Outgoing, "content" | "files" | "stickers" | "replyTo" | "ping" | "silent" | "consent" | "character">
+  Pick<Outgoing, "content" | "files" | "stickers" | "replyTo" | "ping" | "silent" | "consent" | "character" | "unmatched">
 > & {
   recording?: Recorded;
 };
@@ -110,7 +113,6 @@ export function send(channelId: Id, { recording, ...written }: Written, attached
     uploading: files.length > 0 || Boolean(recording) || undefined,
     inOrder: inOrder || undefined,
   });
-  if (written.character) noteCharacterUse(channelId);
   if (recording)
     addFile(channelId, recording.file, { nonce, consent, spoken: { seconds: recording.seconds, waveform: recording.waveform } });
   // In one step: the message must not leave with the first file alone.
@@ -267,6 +269,10 @@ async function pump(channelId: Id): Promise<void> {
       const abort = new AbortController();
       aborts.set(next.nonce, abort);
       try {
+        if (next.unmatched) {
+          await matchLate(next, next.unmatched);
+          continue;
+        }
         const content = await resolveNames(next.content, channelId);
         const message = await request<Message>("POST", `/channels/${channelId}/messages`, {
           body: { ...form({ ...next, content }), first_attempt_ms: dateAttempt(next) },
@@ -308,6 +314,16 @@ async function pump(channelId: Id): Promise<void> {
   } finally {
     running.delete(channelId);
   }
+}
+
+/** Apply the prefix of a message that was written before the characters had loaded. */
+async function matchLate({ nonce, channel_id }: Outgoing, source: string): Promise<void> {
+  await requirePrefixes();
+  const { character, text } = matchPrefix(source, characters());
+  const changes: Partial<Outgoing> = { unmatched: undefined };
+  if (character) changes.character = brief(character);
+  if (text !== source) changes.content = nameEmoji(parseMessage(text, emoticons()).content, channels[channel_id]?.guild_id);
+  amend(nonce, changes);
 }
 
 /** Return when a message was first tried, or record that it's now. The server needs that once the nonce has expired. */

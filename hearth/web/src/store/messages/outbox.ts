@@ -35,6 +35,8 @@ export interface Outgoing {
   stickers?: StickerItem[];
   /** The speaker at the time of writing. A later choice doesn't change that. */
   character?: Character;
+  /** The text as typed, while it may have the prefix of a character that hasn't loaded. */
+  unmatched?: string;
   replyTo?: Id;
   /** Whether a reply mentions the author of the first message. */
   ping?: boolean;
@@ -186,7 +188,7 @@ export function failed(nonce: string, why: string | undefined): void {
   save(nameOf(nonce), outbox[at]);
 }
 
-export function amend(nonce: string, change: Pick<Outgoing, "triedAt" | "isNoticed" | "uploading">): void {
+export function amend(nonce: string, change: Partial<Omit<Outgoing, "nonce">>): void {
   const at = outbox.findIndex((one) => one.nonce === nonce);
   if (at < 0) return;
   setOutbox(at, change);

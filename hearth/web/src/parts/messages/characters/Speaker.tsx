@@ -1,13 +1,12 @@
 // The speaker of a message box: the line that names it, and the button that changes it.
 import { createSignal, type JSX, Show } from "solid-js";
-import { loadCharacters } from "../../../actions/messages/characters.ts";
+import { loadCharacters } from "../../../actions/messages/characterList.ts";
 import { afterCrowd } from "../../../actions/users/session.ts";
 import type { Character, Id } from "../../../core/api/types.ts";
 import { characters as words } from "../../../i18n/characters.ts";
 import { channels, may } from "../../../store/guilds/channels.ts";
 import { nameIn } from "../../../store/guilds/guilds.ts";
-import { characters, chooseSpeaker, type Speech } from "../../../store/messages/characters.ts";
-import { isListCurrent } from "../../../store/messages/characterUpdates.ts";
+import { characters, chooseSpeaker, hasCharacters, isListCurrent, type Speech } from "../../../store/messages/characters.ts";
 import { draft, draftOf } from "../../../store/messages/outbox.ts";
 import { whenWanted } from "../../../store/shell/settled.ts";
 import { myId } from "../../../store/users/session.ts";
@@ -36,18 +35,17 @@ export function SpeakerLine(props: Props): JSX.Element {
   const { channelId } = props;
   const problem = ({ id }: Character) => {
     if (!isAllowed(channelId)) return text.notAllowed;
-    return characters().some((one) => one.id === id) ? undefined : text.deleted;
+    return !isListCurrent() || characters().some((one) => one.id === id) ? undefined : text.deleted;
   };
   const dismiss = () => {
-    if (!isAllowed(channelId)) chooseSpeaker(channelId, null);
-    else if (props.speech.byPrefix) draft(channelId, escapePrefix(draftOf(channelId)));
-    else chooseSpeaker(channelId, false);
+    if (props.speech.byPrefix) draft(channelId, escapePrefix(draftOf(channelId)));
+    else chooseSpeaker(channelId, null);
   };
   return (
     <Show when={props.speech.character}>
       {(character) => (
         <div class={`${composer.replying} ${styles.line}`}>
-          <p class={problem(character()) ? "grow bad" : "grow cut"} role="status">
+          <p class={problem(character()) ? "grow bad" : "grow cut"} role={problem(character()) ? "alert" : "status"}>
             {(problem(character()) ?? text.posting)({ name: <b dir="auto">{character().name}</b> })}
           </p>
           <IconButton
@@ -68,7 +66,7 @@ export function SpeakerButton(props: Props): JSX.Element {
   const { channelId } = props;
   const [at, setAt] = createSignal<Box>();
   whenWanted(
-    () => isAllowed(channelId) && !isListCurrent(),
+    () => hasCharacters() && !isListCurrent(),
     () => afterCrowd(loadCharacters),
   );
   return (
@@ -105,7 +103,7 @@ function SpeakerPicker(props: Props & { at: Box; onClose: () => void }): JSX.Ele
   const guildId = channels[channelId]?.guild_id;
   const [query, setQuery] = createSignal("");
   let list!: HTMLDivElement;
-  const choose = (character: Character | false) => {
+  const choose = (character: Character | null) => {
     // A prefix would overrule the choice.
     if (props.speech.byPrefix) draft(channelId, props.speech.text);
     chooseSpeaker(channelId, character);
@@ -116,7 +114,7 @@ function SpeakerPicker(props: Props & { at: Box; onClose: () => void }): JSX.Ele
       <PickerSearch ref={() => null} label={words.find} list={() => list} enterChooses onInput={setQuery} />
       <div ref={list} class={styles.list} onKeyDown={moveFocus}>
         <Show when={!query().trim()}>
-          <button type="button" data-tile aria-pressed={!props.speech.character} onClick={() => choose(false)}>
+          <button type="button" data-tile aria-pressed={!props.speech.character} onClick={() => choose(null)}>
             <Face id={myId()} guildId={guildId} size={28} />
             <bdi class="grow cut">{nameIn(guildId, myId())}</bdi>
             <span class="soft small cut">{text.self}</span>

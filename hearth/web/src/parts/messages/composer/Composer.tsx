@@ -66,7 +66,8 @@ import { Replying } from "./Replying.tsx";
 import { SlowMode } from "./SlowMode.tsx";
 import { UploadTray } from "./UploadTray.tsx";
 import { isGuestPage } from "../../../core/shell/storage.ts";
-import { characters, speechIn } from "../../../store/messages/characters.ts";
+import { requirePrefixes } from "../../../actions/messages/characterList.ts";
+import { hasCharacters, isListCurrent, speechIn } from "../../../store/messages/characters.ts";
 import { SpeakerButton, SpeakerLine } from "../characters/lazySpeaker.ts";
 
 const loadCommands = () => import("../../bots/commands/Commands.tsx");
@@ -224,14 +225,15 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
     if (action) return void run(action);
     if (!validate()) return;
     if (rollIn(parsed().content) === "") setRoller({ character: speech().character });
-    else dispatch(parsed(), true);
+    else dispatch({ ...parsed(), unmatched: isListCurrent() || speech().byPrefix ? undefined : text() }, true);
     write("");
     typed = 0;
   };
   const plan = (written: Pick<Planned, "content" | "stickers" | "attached">) =>
     setPlanned({ ...written, channelId: id, character: speech().character, replyTo: reply()?.id, ping: ping() });
   const scheduledText = () => scheduledContent(speech().text, emoticons());
-  const planText = () => {
+  const planText = async () => {
+    if (!(await attempt(requirePrefixes))) return;
     if (typedAction() || rollIn(parsed().content) !== undefined) say(labels.errors.notSchedulable, true);
     else if (validate()) plan({ content: scheduledText(), attached: true });
   };
@@ -343,7 +345,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
             aria-haspopup="menu"
             onClick={(event) => setMenuAt(below(event.currentTarget))}
           />
-          <Show when={lineLoaded() || characters().length}>
+          <Show when={hasCharacters()}>
             <Suspense>
               <SpeakerButton channelId={id} speech={speech()} />
             </Suspense>

@@ -29,6 +29,7 @@ import { PublicNotice } from "../../community/archive/PublicNotice.tsx";
 import { keep, read } from "../../../store/shell/kept.ts";
 import { myId } from "../../../store/users/session.ts";
 import { sawNotice } from "../../../store/community/notice.ts";
+import { requirePrefixes } from "../../../actions/messages/characterList.ts";
 import { speechIn } from "../../../store/messages/characters.ts";
 import { SpeakerButton, SpeakerLine } from "../../messages/characters/lazySpeaker.ts";
 
@@ -58,6 +59,7 @@ export function NewPost(props: { forum: Channel; title: Draft; onClose: () => vo
   };
   const { busy, error, send } = sending(async () => {
     setTried(true);
+    await requirePrefixes();
     if (problem()) return;
     const made = await createPost(forum, title().trim(), message(), existing(forum, tags()), draftConsent(id) && sawNotice(id, "title"));
     draft(id, "");

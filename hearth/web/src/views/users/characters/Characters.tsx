@@ -1,14 +1,14 @@
 // The settings page that lists the user's characters.
 import { createSignal, type JSX, Show } from "solid-js";
-import { deleteCharacter, loadCharacters } from "../../../actions/messages/characters.ts";
+import { loadCharacters } from "../../../actions/messages/characterList.ts";
+import { deleteCharacter } from "../../../actions/messages/characters.ts";
 import { characters as text } from "../../../i18n/characters.ts";
 import { dialogs } from "../../../i18n/dialogs.ts";
 import { settings } from "../../../i18n/settings.ts";
 import { exampleOf, findCharacters } from "../../../parts/messages/characters/search.ts";
 import { confirm } from "../../../parts/shell/dialogs.ts";
 import { CharacterFace } from "../../../parts/users/Face.tsx";
-import { characters } from "../../../store/messages/characters.ts";
-import { isListCurrent } from "../../../store/messages/characterUpdates.ts";
+import { characters, isListCurrent } from "../../../store/messages/characters.ts";
 import { Button, IconButton } from "../../../ui/Button.tsx";
 import { TextField } from "../../../ui/Field.tsx";
 import { createResource } from "../../../ui/loading/resource.ts";

@@ -1,0 +1,14 @@
+// Loads the user's characters. Without them, nobody can tell a prefix from text.
+import { request } from "../../api/client.ts";
+import type { OwnCharacter } from "../../core/api/types.ts";
+import { characterChanges, hasCharacters, isListCurrent, noteLoaded } from "../../store/messages/characters.ts";
+import { fresh } from "../shell/fresh.ts";
+
+export async function loadCharacters(): Promise<void> {
+  noteLoaded(await fresh(() => request<OwnCharacter[]>("GET", "/users/@me/characters"), characterChanges));
+}
+
+/** Wait until every prefix is known, or throw. A draft must not be posted earlier, or it could get the wrong speaker. */
+export async function requirePrefixes(): Promise<void> {
+  if (hasCharacters() && !isListCurrent()) await loadCharacters();
+}
