@@ -14,12 +14,10 @@ export const dialogs = texts("dialogs", {
     channel: {
       title: "Delete {name}?",
       text: "All messages and files in this channel will be deleted for everyone. You can restore the channel for a limited time in Community settings → Recovery.",
-      voice:
-        "Everyone in this channel will be disconnected, and its chat will be deleted for everyone. You can restore it for a limited time in Community settings → Recovery.",
+      voice: "Everyone in this channel will be disconnected, and its chat will be deleted for everyone. You can restore it for a limited time in Community settings → Recovery.",
       category: {
         one: "Its channel will become uncategorized. You can restore the category for a limited time in Community settings → Recovery.",
-        other:
-          "Its {count} channels will become uncategorized. You can restore the category for a limited time in Community settings → Recovery.",
+        other: "Its {count} channels will become uncategorized. You can restore the category for a limited time in Community settings → Recovery.",
       },
       empty: "It has no channels. You can restore it for a limited time in Community settings → Recovery.",
       action: "Delete channel",
@@ -90,15 +88,7 @@ export const dialogs = texts("dialogs", {
       forum: "Each topic is a post with its own replies.",
       media: "Posts with images and videos, shown as a gallery.",
     },
-    examples: {
-      text: "ideas",
-      voice: "Lounge",
-      stage: "Town hall",
-      news: "announcements",
-      forum: "help",
-      media: "photos",
-      category: "Projects",
-    },
+    examples: { text: "ideas", voice: "Lounge", stage: "Town hall", news: "announcements", forum: "help", media: "photos", category: "Projects" },
     category: "Category",
     none: "None",
     settings: "Settings",
@@ -158,26 +148,10 @@ export const dialogs = texts("dialogs", {
     times: { one: "{count} use", other: "{count} uses" },
   },
   moderate: {
-    kick: {
-      title: "Kick {name}?",
-      intro: "They'll be removed from the community, but can rejoin with a new invite.",
-      action: "Kick",
-    },
-    ban: {
-      title: "Ban {name}?",
-      intro: "They'll be removed from the community and can't rejoin until you unban them.",
-      action: "Ban",
-    },
-    timeout: {
-      title: "Time out {name}?",
-      intro: "They can still read, but can't send messages or speak until the timeout ends.",
-      action: "Time out",
-    },
-    rename: {
-      title: "{name}'s nickname",
-      intro: "Shown in this community only. Leave it blank to use their display name.",
-      action: "Save",
-    },
+    kick: { title: "Kick {name}?", intro: "They'll be removed from the community, but can rejoin with a new invite.", action: "Kick" },
+    ban: { title: "Ban {name}?", intro: "They'll be removed from the community and can't rejoin until you unban them.", action: "Ban" },
+    timeout: { title: "Time out {name}?", intro: "They can still read, but can't send messages or speak until the timeout ends.", action: "Time out" },
+    rename: { title: "{name}'s nickname", intro: "Shown in this community only. Leave it blank to use their display name.", action: "Save" },
     duration: "Duration",
     end: "Remove timeout",
     messages: "Delete their messages",

@@ -2,14 +2,7 @@
 import { texts } from "./index.ts";
 
 export const permissions = texts("permissions", {
-  groups: {
-    community: "Community",
-    members: "Members",
-    text: "Text channels",
-    threads: "Threads and posts",
-    voice: "Voice channels",
-    advanced: "Advanced",
-  },
+  groups: { community: "Community", members: "Members", text: "Text channels", threads: "Threads and posts", voice: "Voice channels", advanced: "Advanced" },
   names: {
     ADMINISTRATOR: "Administrator",
     VIEW_CHANNEL: "View channels",

@@ -83,8 +83,7 @@ export const refusals = texts("refusals", {
     "file storage missing": "The server can't store files now. You can still send text. Tell the server operator.",
     "data unconfirmed": "This server's data is unconfirmed. Ask the server operator to run hearth admin confirm-data.",
     "guild quota": "This community has used up its file storage. Delete old files first.",
-    "user quota":
-      "This file doesn't fit in your file storage, which your bots and webhooks share. Delete some files, or ask the server operator for more.",
+    "user quota": "This file doesn't fit in your file storage, which your bots and webhooks share. Delete some files, or ask the server operator for more.",
   },
   field: {
     AGE_RESTRICTED_SOURCE: "This comes from an age-restricted channel. Choose an age-restricted destination.",

@@ -64,9 +64,7 @@ export async function endPoll(message: Message): Promise<void> {
 
 /** Return people who voted for an answer, by ID. */
 export async function listVoters(message: Message, answerId: number, after?: Id): Promise<User[]> {
-  const { users } = await request<{ users: User[] }>("GET", `${path(message)}/answers/${answerId}`, {
-    query: { limit: 100, after },
-  });
+  const { users } = await request<{ users: User[] }>("GET", `${path(message)}/answers/${answerId}`, { query: { limit: 100, after } });
   users.forEach(learn);
   return users;
 }

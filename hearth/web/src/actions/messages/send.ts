@@ -13,37 +13,11 @@ import { isBeingRead, isKeptUnread, lastRead } from "../../store/notifications/r
 import { setReplyingTo } from "../../store/messages/targets.ts";
 import { apply } from "../../store/index.ts";
 import { isViewed, messages, stretches } from "../../store/messages/messages.ts";
-import {
-  adoptEarlier,
-  amend,
-  draftConsent,
-  enqueue,
-  failed,
-  filesReady,
-  nextWritingTime,
-  type Outgoing,
-  outbox,
-  outgoingIn,
-  returnToDraft,
-  type SentFile,
-  settle,
-  waits,
-} from "../../store/messages/outbox.ts";
+import { adoptEarlier, amend, draftConsent, enqueue, failed, filesReady, nextWritingTime, type Outgoing, outbox, outgoingIn, returnToDraft, type SentFile, settle, waits } from "../../store/messages/outbox.ts";
 import { isCatchingUp } from "../../store/notifications/catchUp.ts";
 import { isCovered, isOnScreen } from "../../store/shell/place.ts";
 import { session } from "../../store/users/session.ts";
-import {
-  addUpload,
-  changeUpload,
-  claimAbandonedUploads,
-  claimKeptUploads,
-  claimUploads,
-  dropUpload,
-  type Upload,
-  uploads,
-  uploadsIn,
-  uploadsOf,
-} from "../../store/messages/uploads.ts";
+import { addUpload, changeUpload, claimAbandonedUploads, claimKeptUploads, claimUploads, dropUpload, type Upload, uploads, uploadsIn, uploadsOf } from "../../store/messages/uploads.ts";
 import { resolveNames } from "./editor/mentions.ts";
 import { nameEmoji } from "./emojiNames.ts";
 import type { Recorded } from "./media/recording.ts";
@@ -101,20 +75,8 @@ export function send(channelId: Id, { recording, ...written }: Written, attached
   // Unless the author follows the end of the timeline, it has loaded messages that they never saw.
   const stretch = !isOffScreen && isBeingRead(channelId) && !isKeptUnread(channelId) ? stretches[channelId] : undefined;
   const writtenAfter = stretch?.gapAfter ?? stretch?.ids.at(-1);
-  enqueue({
-    ...written,
-    writtenAfter,
-    content,
-    consent,
-    bridged: bridgedChannel(channels[channelId])?.bridged,
-    nonce,
-    channel_id: channelId,
-    at,
-    uploading: files.length > 0 || Boolean(recording) || undefined,
-    inOrder: inOrder || undefined,
-  });
-  if (recording)
-    addFile(channelId, recording.file, { nonce, consent, spoken: { seconds: recording.seconds, waveform: recording.waveform } });
+  enqueue({ ...written, writtenAfter, content, consent, bridged: bridgedChannel(channels[channelId])?.bridged, nonce, channel_id: channelId, at, uploading: files.length > 0 || Boolean(recording) || undefined, inOrder: inOrder || undefined });
+  if (recording) addFile(channelId, recording.file, { nonce, consent, spoken: { seconds: recording.seconds, waveform: recording.waveform } });
   // In one step: the message must not leave with the first file alone.
   batch(() => {
     for (const one of files) changeUpload(one.key, { nonce });

@@ -266,17 +266,7 @@ export interface Attachment {
 
 export const MessageType = { THREAD_CREATED: 18, THREAD_STARTER: 21 } as const;
 
-export const MessageFlag = {
-  PUBLISHED: 1,
-  FOLLOWED: 1 << 1,
-  SUPPRESS_EMBEDS: 1 << 2,
-  HAS_THREAD: 1 << 5,
-  EPHEMERAL: 1 << 6,
-  LOADING: 1 << 7,
-  SILENT: 1 << 12,
-  VOICE: 1 << 13,
-  COMPONENTS_V2: 1 << 15,
-} as const;
+export const MessageFlag = { PUBLISHED: 1, FOLLOWED: 1 << 1, SUPPRESS_EMBEDS: 1 << 2, HAS_THREAD: 1 << 5, EPHEMERAL: 1 << 6, LOADING: 1 << 7, SILENT: 1 << 12, VOICE: 1 << 13, COMPONENTS_V2: 1 << 15 } as const;
 
 /** A picture of an embed; `proxy_url` is this server's copy. */
 export interface EmbedPicture {
@@ -361,21 +351,11 @@ export interface Message {
   poll?: Poll;
   roll?: RollObject;
   /** The content of a forward. */
-  message_snapshots?: {
-    message: Pick<Message, "content" | "timestamp" | "edited_timestamp" | "mentions" | "attachments" | "embeds" | "flags">;
-  }[];
+  message_snapshots?: { message: Pick<Message, "content" | "timestamp" | "edited_timestamp" | "mentions" | "attachments" | "embeds" | "flags"> }[];
   /** The application whose bot or webhook sent the message. */
   application_id?: Id;
   /** The interaction that the message answers. Commands have a `name`. */
-  interaction_metadata?: {
-    id: Id;
-    type: number;
-    user: User;
-    name?: string;
-    command_type?: number;
-    original_response_message_id?: Id;
-    triggering_interaction_metadata?: { name?: string; command_type?: number };
-  };
+  interaction_metadata?: { id: Id; type: number; user: User; name?: string; command_type?: number; original_response_message_id?: Id; triggering_interaction_metadata?: { name?: string; command_type?: number } };
   /** People in the call that the message is about, and the time of its end. */
   call?: { participants: Id[]; ended_timestamp: string | null };
 }

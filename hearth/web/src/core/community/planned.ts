@@ -55,18 +55,7 @@ export interface Occurrence {
   declines: boolean;
 }
 
-export const RHYTHMS = [
-  "never",
-  "daily",
-  "weekdays",
-  "weekly",
-  "fortnightly",
-  "monthlyWeekday",
-  "monthlyLastWeekday",
-  "monthlyDay",
-  "monthlyLastDay",
-  "yearly",
-] as const;
+export const RHYTHMS = ["never", "daily", "weekdays", "weekly", "fortnightly", "monthlyWeekday", "monthlyLastWeekday", "monthlyDay", "monthlyLastDay", "yearly"] as const;
 /** Only bots create `custom` rules. */
 export type Rhythm = (typeof RHYTHMS)[number] | "custom";
 

@@ -2,58 +2,18 @@
 import type { Channel, Id, Member, Overwrite, Role } from "../api/types.ts";
 
 const NAMES = [
-  "CREATE_INSTANT_INVITE",
-  "KICK_MEMBERS",
-  "BAN_MEMBERS",
-  "ADMINISTRATOR",
-  "MANAGE_CHANNELS",
-  "MANAGE_GUILD",
-  "ADD_REACTIONS",
-  "VIEW_AUDIT_LOG",
-  "PRIORITY_SPEAKER",
-  "STREAM",
-  "VIEW_CHANNEL",
-  "SEND_MESSAGES",
-  "SEND_TTS_MESSAGES",
-  "MANAGE_MESSAGES",
-  "EMBED_LINKS",
-  "ATTACH_FILES",
-  "READ_MESSAGE_HISTORY",
-  "MENTION_EVERYONE",
-  "USE_EXTERNAL_EMOJIS",
-  "VIEW_GUILD_INSIGHTS",
-  "CONNECT",
-  "SPEAK",
-  "MUTE_MEMBERS",
-  "DEAFEN_MEMBERS",
-  "MOVE_MEMBERS",
-  "USE_VAD",
-  "CHANGE_NICKNAME",
-  "MANAGE_NICKNAMES",
-  "MANAGE_ROLES",
-  "MANAGE_WEBHOOKS",
-  "MANAGE_GUILD_EXPRESSIONS",
-  "USE_APPLICATION_COMMANDS",
-  "REQUEST_TO_SPEAK",
-  "MANAGE_EVENTS",
-  "MANAGE_THREADS",
-  "CREATE_PUBLIC_THREADS",
-  "CREATE_PRIVATE_THREADS",
-  "USE_EXTERNAL_STICKERS",
-  "SEND_MESSAGES_IN_THREADS",
-  "USE_EMBEDDED_ACTIVITIES",
-  "MODERATE_MEMBERS",
-  "VIEW_CREATOR_MONETIZATION_ANALYTICS",
-  "USE_SOUNDBOARD",
-  "CREATE_GUILD_EXPRESSIONS",
-  "CREATE_EVENTS",
-  "USE_EXTERNAL_SOUNDS",
-  "SEND_VOICE_MESSAGES",
-  "",
-  "SET_VOICE_CHANNEL_STATUS",
-  "SEND_POLLS",
-  "USE_EXTERNAL_APPS",
-  "PIN_MESSAGES",
+  "CREATE_INSTANT_INVITE", "KICK_MEMBERS", "BAN_MEMBERS", "ADMINISTRATOR", "MANAGE_CHANNELS",
+  "MANAGE_GUILD", "ADD_REACTIONS", "VIEW_AUDIT_LOG", "PRIORITY_SPEAKER", "STREAM", "VIEW_CHANNEL",
+  "SEND_MESSAGES", "SEND_TTS_MESSAGES", "MANAGE_MESSAGES", "EMBED_LINKS", "ATTACH_FILES",
+  "READ_MESSAGE_HISTORY", "MENTION_EVERYONE", "USE_EXTERNAL_EMOJIS", "VIEW_GUILD_INSIGHTS",
+  "CONNECT", "SPEAK", "MUTE_MEMBERS", "DEAFEN_MEMBERS", "MOVE_MEMBERS", "USE_VAD",
+  "CHANGE_NICKNAME", "MANAGE_NICKNAMES", "MANAGE_ROLES", "MANAGE_WEBHOOKS",
+  "MANAGE_GUILD_EXPRESSIONS", "USE_APPLICATION_COMMANDS", "REQUEST_TO_SPEAK", "MANAGE_EVENTS",
+  "MANAGE_THREADS", "CREATE_PUBLIC_THREADS", "CREATE_PRIVATE_THREADS", "USE_EXTERNAL_STICKERS",
+  "SEND_MESSAGES_IN_THREADS", "USE_EMBEDDED_ACTIVITIES", "MODERATE_MEMBERS",
+  "VIEW_CREATOR_MONETIZATION_ANALYTICS", "USE_SOUNDBOARD", "CREATE_GUILD_EXPRESSIONS",
+  "CREATE_EVENTS", "USE_EXTERNAL_SOUNDS", "SEND_VOICE_MESSAGES", "",
+  "SET_VOICE_CHANNEL_STATUS", "SEND_POLLS", "USE_EXTERNAL_APPS", "PIN_MESSAGES",
   "BYPASS_SLOWMODE",
   "",
   "",
@@ -70,10 +30,10 @@ const NAMES = [
 export type Permission = Exclude<(typeof NAMES)[number], "">;
 
 /** The bit of each permission. The last two are Hearth's own. */
-export const P = Object.fromEntries(NAMES.flatMap((name, bit) => (name ? [[name, 1n << BigInt(bit)]] : []))) as Record<
-  Permission,
-  bigint
->;
+export const P = Object.fromEntries(
+  NAMES.flatMap((name, bit) => (name ? [[name, 1n << BigInt(bit)]] : [])),
+) as Record<Permission, bigint>;
+
 
 const of = (...names: Permission[]) => names.reduce((bits, name) => bits | P[name], 0n);
 
@@ -81,18 +41,9 @@ export const ALL = of(...(Object.keys(P) as Permission[]));
 
 /** Permissions that channel overwrites can't change. */
 export const GUILD_ONLY = of(
-  "KICK_MEMBERS",
-  "BAN_MEMBERS",
-  "ADMINISTRATOR",
-  "MANAGE_GUILD",
-  "VIEW_AUDIT_LOG",
-  "VIEW_GUILD_INSIGHTS",
-  "CHANGE_NICKNAME",
-  "MANAGE_NICKNAMES",
-  "MANAGE_GUILD_EXPRESSIONS",
-  "MODERATE_MEMBERS",
-  "VIEW_CREATOR_MONETIZATION_ANALYTICS",
-  "CREATE_GUILD_EXPRESSIONS",
+  "KICK_MEMBERS", "BAN_MEMBERS", "ADMINISTRATOR", "MANAGE_GUILD", "VIEW_AUDIT_LOG",
+  "VIEW_GUILD_INSIGHTS", "CHANGE_NICKNAME", "MANAGE_NICKNAMES", "MANAGE_GUILD_EXPRESSIONS",
+  "MODERATE_MEMBERS", "VIEW_CREATOR_MONETIZATION_ANALYTICS", "CREATE_GUILD_EXPRESSIONS",
 );
 export const CHANNEL = ALL & ~GUILD_ONLY;
 
@@ -100,17 +51,8 @@ export const CHANNEL = ALL & ~GUILD_ONLY;
 export const HEARTH_ONLY = of("USE_CHARACTERS", "INVITE_GUESTS");
 
 const VOICE = of(
-  "PRIORITY_SPEAKER",
-  "STREAM",
-  "CONNECT",
-  "SPEAK",
-  "MUTE_MEMBERS",
-  "DEAFEN_MEMBERS",
-  "MOVE_MEMBERS",
-  "USE_VAD",
-  "REQUEST_TO_SPEAK",
-  "USE_EMBEDDED_ACTIVITIES",
-  "USE_SOUNDBOARD",
+  "PRIORITY_SPEAKER", "STREAM", "CONNECT", "SPEAK", "MUTE_MEMBERS", "DEAFEN_MEMBERS",
+  "MOVE_MEMBERS", "USE_VAD", "REQUEST_TO_SPEAK", "USE_EMBEDDED_ACTIVITIES", "USE_SOUNDBOARD",
   "USE_EXTERNAL_SOUNDS",
   "INVITE_GUESTS",
 );
@@ -120,45 +62,19 @@ const TIMED_OUT = of("VIEW_CHANNEL", "READ_MESSAGE_HISTORY");
 
 /** Permissions that have no effect without access to a channel's messages. */
 export const MESSAGES = of(
-  "ADD_REACTIONS",
-  "SEND_MESSAGES",
-  "SEND_TTS_MESSAGES",
-  "MANAGE_MESSAGES",
-  "EMBED_LINKS",
-  "ATTACH_FILES",
-  "READ_MESSAGE_HISTORY",
-  "MENTION_EVERYONE",
-  "USE_EXTERNAL_EMOJIS",
-  "USE_EXTERNAL_STICKERS",
-  "SEND_VOICE_MESSAGES",
-  "SEND_POLLS",
-  "PIN_MESSAGES",
-  "BYPASS_SLOWMODE",
+  "ADD_REACTIONS", "SEND_MESSAGES", "SEND_TTS_MESSAGES", "MANAGE_MESSAGES", "EMBED_LINKS", "ATTACH_FILES",
+  "READ_MESSAGE_HISTORY", "MENTION_EVERYONE", "USE_EXTERNAL_EMOJIS", "USE_EXTERNAL_STICKERS",
+  "SEND_VOICE_MESSAGES", "SEND_POLLS", "PIN_MESSAGES", "BYPASS_SLOWMODE",
   "USE_CHARACTERS",
 );
 
 /** Permissions of both people in a DM. */
 export const PRIVATE = of(
-  "ADD_REACTIONS",
-  "STREAM",
-  "VIEW_CHANNEL",
-  "SEND_MESSAGES",
-  "EMBED_LINKS",
-  "ATTACH_FILES",
-  "READ_MESSAGE_HISTORY",
-  "USE_EXTERNAL_EMOJIS",
-  "CONNECT",
-  "SPEAK",
-  "USE_VAD",
-  "USE_APPLICATION_COMMANDS",
-  "USE_EXTERNAL_STICKERS",
-  "USE_EMBEDDED_ACTIVITIES",
-  "USE_SOUNDBOARD",
-  "USE_EXTERNAL_SOUNDS",
-  "SEND_VOICE_MESSAGES",
-  "SEND_POLLS",
-  "USE_EXTERNAL_APPS",
-  "PIN_MESSAGES",
+  "ADD_REACTIONS", "STREAM", "VIEW_CHANNEL", "SEND_MESSAGES", "EMBED_LINKS", "ATTACH_FILES",
+  "READ_MESSAGE_HISTORY", "USE_EXTERNAL_EMOJIS", "CONNECT", "SPEAK", "USE_VAD",
+  "USE_APPLICATION_COMMANDS", "USE_EXTERNAL_STICKERS", "USE_EMBEDDED_ACTIVITIES",
+  "USE_SOUNDBOARD", "USE_EXTERNAL_SOUNDS", "SEND_VOICE_MESSAGES", "SEND_POLLS",
+  "USE_EXTERNAL_APPS", "PIN_MESSAGES",
   "USE_CHARACTERS",
 );
 export const GROUP = PRIVATE | P.MENTION_EVERYONE;
@@ -178,27 +94,13 @@ export interface World {
   channel(id: Id): Place | undefined;
 }
 
-export type Place = Pick<
-  Channel,
-  "id" | "type" | "parent_id" | "owner_id" | "permission_overwrites" | "member" | "contact" | "replied" | "thread_metadata"
->;
+export type Place = Pick<Channel, "id" | "type" | "parent_id" | "owner_id" | "permission_overwrites" | "member" | "contact" | "replied" | "thread_metadata">;
 export type Who = Pick<Member, "roles" | "communication_disabled_until" | "holds"> & { user: { id: Id } };
 
 export type Rule =
-  | "OWNER"
-  | "ROLE"
-  | "ADMINISTRATOR"
-  | "ORPHAN"
-  | "EVERYONE_OVERWRITE"
-  | "ROLE_OVERWRITE"
-  | "MEMBER_OVERWRITE"
-  | "PRIVATE_THREAD"
-  | "HIDDEN"
-  | "THREAD"
-  | "MUTE"
-  | "DISCONNECTED"
-  | "TIMEOUT"
-  | "HELD";
+  | "OWNER" | "ROLE" | "ADMINISTRATOR" | "ORPHAN" | "EVERYONE_OVERWRITE" | "ROLE_OVERWRITE"
+  | "MEMBER_OVERWRITE" | "PRIVATE_THREAD" | "HIDDEN" | "THREAD" | "MUTE" | "DISCONNECTED"
+  | "TIMEOUT" | "HELD";
 
 /** The permissions that one rule gave and took. `id` is the role, member or channel of the rule. */
 export interface Step {
@@ -215,7 +117,9 @@ function overwritesOf(world: World, place: Place, isThread: boolean): Overwrite[
 }
 
 /** Return a member's permissions in a channel, or in the whole guild for null. The steps are added to `trace`. */
-export function resolve(world: World, member: Who, place: Place | null, wallMs: number, trace?: Step[]): bigint {
+export function resolve(
+  world: World, member: Who, place: Place | null, wallMs: number, trace?: Step[],
+): bigint {
   const userId = member.user.id;
   const step = (rule: Rule, id: Id, allow: bigint, deny: bigint) => trace?.push({ rule, id, allow, deny });
   if (userId === world.owner_id) {

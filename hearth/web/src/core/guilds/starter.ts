@@ -25,21 +25,8 @@ const POSTING = bits("SEND_MESSAGES", "CREATE_PUBLIC_THREADS", "CREATE_PRIVATE_T
 const PERMISSIONS = {
   admin: bits("ADMINISTRATOR"),
   moderator: bits(
-    "KICK_MEMBERS",
-    "BAN_MEMBERS",
-    "MODERATE_MEMBERS",
-    "MANAGE_MESSAGES",
-    "PIN_MESSAGES",
-    "MANAGE_THREADS",
-    "MANAGE_NICKNAMES",
-    "MUTE_MEMBERS",
-    "DEAFEN_MEMBERS",
-    "MOVE_MEMBERS",
-    "VIEW_AUDIT_LOG",
-    "MENTION_EVERYONE",
-    "CREATE_EVENTS",
-    "MANAGE_EVENTS",
-    "BYPASS_SLOWMODE",
+    "KICK_MEMBERS", "BAN_MEMBERS", "MODERATE_MEMBERS", "MANAGE_MESSAGES", "PIN_MESSAGES", "MANAGE_THREADS", "MANAGE_NICKNAMES",
+    "MUTE_MEMBERS", "DEAFEN_MEMBERS", "MOVE_MEMBERS", "VIEW_AUDIT_LOG", "MENTION_EVERYONE", "CREATE_EVENTS", "MANAGE_EVENTS", "BYPASS_SLOWMODE",
   ),
   label: "0",
 };
@@ -50,19 +37,14 @@ const [EVERYONE, TEXTS, VOICES] = ["0", "1", "2"];
 
 /** Return the channels that have a name, with the name that the server will give them. */
 export function channelsOf(starter: Starter): StarterChannel[] {
-  const named = starter.channels.map(({ name, kind }) => ({
-    kind,
-    name: kind === "voice" ? name.trim() : name.trim().toLowerCase().replace(/\s+/g, "-"),
-  }));
+  const named = starter.channels.map(({ name, kind }) => ({ kind, name: kind === "voice" ? name.trim() : name.trim().toLowerCase().replace(/\s+/g, "-") }));
   return named.filter((one) => one.name);
 }
 
 /** Return the roles that have a name, with their colours. The strongest is first, so no role can remove a stronger one's members. */
 export function rankedRoles(starter: Starter): (StarterRole & { color: number })[] {
   return ROLE_KINDS.flatMap((kind) =>
-    starter.roles
-      .filter((one) => one.kind === kind && one.name.trim())
-      .map((one, at) => ({ kind, name: one.name.trim(), color: COLOURS[kind][at % COLOURS[kind].length] as number })),
+    starter.roles.filter((one) => one.kind === kind && one.name.trim()).map((one, at) => ({ kind, name: one.name.trim(), color: COLOURS[kind][at % COLOURS[kind].length] as number })),
   );
 }
 
@@ -85,44 +67,14 @@ export function starterForm(starter: Starter, categories: { texts: string; voice
   const forumFields = (one: StarterChannel) => (one.kind === "questions" ? forum : {});
   const category = (id: string, name: string, type: number, inside: StarterChannel[]) =>
     inside.length
-      ? [
-          { id, name, type: ChannelType.CATEGORY },
-          ...inside.map((one) => ({
-            id: idOf(one),
-            name: one.name,
-            type,
-            parent_id: id,
-            permission_overwrites: rules[one.kind],
-            ...forumFields(one),
-          })),
-        ]
+      ? [{ id, name, type: ChannelType.CATEGORY }, ...inside.map((one) => ({ id: idOf(one), name: one.name, type, parent_id: id, permission_overwrites: rules[one.kind], ...forumFields(one) }))]
       : [];
   const entrance = entranceOf(named);
   return {
-    roles: [
-      { id: EVERYONE },
-      ...ranked.reverse().map(({ id, name, kind, color }) => ({
-        id,
-        name,
-        color,
-        permissions: PERMISSIONS[kind],
-        hoist: kind !== "label",
-        mentionable: true,
-      })),
-    ],
+    roles: [{ id: EVERYONE }, ...ranked.reverse().map(({ id, name, kind, color }) => ({ id, name, color, permissions: PERMISSIONS[kind], hoist: kind !== "label", mentionable: true }))],
     channels: [
-      ...category(
-        TEXTS,
-        categories.texts,
-        ChannelType.TEXT,
-        named.filter((one) => one.kind !== "voice"),
-      ),
-      ...category(
-        VOICES,
-        categories.voices,
-        ChannelType.VOICE,
-        named.filter((one) => one.kind === "voice"),
-      ),
+      ...category(TEXTS, categories.texts, ChannelType.TEXT, named.filter((one) => one.kind !== "voice")),
+      ...category(VOICES, categories.voices, ChannelType.VOICE, named.filter((one) => one.kind === "voice")),
     ],
     system_channel_id: entrance && idOf(entrance),
   };

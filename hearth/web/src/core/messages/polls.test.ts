@@ -15,10 +15,7 @@ test("events keep the votes so far, and the final result keeps the own vote", ()
   const poll = withVotes(bare, undefined);
   countVote(poll, 1, true, true);
   expect(withVotes(bare, poll)).toEqual(poll);
-  const final = withVotes(
-    { ...bare, results: { is_finalized: true, answer_counts: [{ id: 1, count: 7, me_voted: false }] } },
-    poll,
-  );
+  const final = withVotes({ ...bare, results: { is_finalized: true, answer_counts: [{ id: 1, count: 7, me_voted: false }] } }, poll);
   countVote(final, 1, true, false);
   expect([myAnswers(final), final.results?.answer_counts[0]?.count]).toEqual([[1], 7]);
 });

@@ -16,8 +16,7 @@ export interface Poll {
 }
 
 /** Return the IDs of the answers that the person voted for. */
-export const myAnswers = (poll: Poll | undefined): number[] =>
-  poll?.results?.answer_counts.filter((one) => one.me_voted).map((one) => one.id) ?? [];
+export const myAnswers = (poll: Poll | undefined): number[] => poll?.results?.answer_counts.filter((one) => one.me_voted).map((one) => one.id) ?? [];
 
 /** Add or remove a vote. The person's own vote counts once, although it arrives from the click and from the server. */
 export function countVote(poll: Poll | undefined, id: number, on: boolean, mine: boolean, changesVoters = false): void {

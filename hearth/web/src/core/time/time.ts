@@ -43,18 +43,13 @@ function cached(tag: string, options?: Options): Intl.DateTimeFormat {
 const orders: Record<string, string> = {};
 
 const orderIn = (tag: string): string =>
-  (orders[tag] ??= cached(tag)
-    .formatToParts()
-    .map((part) => part.type[0])
-    .join("")
-    .replace(/[^dmy]/g, ""));
+  (orders[tag] ??= cached(tag).formatToParts().map((part) => part.type[0]).join("").replace(/[^dmy]/g, ""));
 
 /** Return the order of day, month and year. */
 export const dateOrder = (): string => chosen().order ?? orderIn(region);
 
 /** Return a locale with the reader's date order, if possible in the interface's language. */
-const orderLocale = (): string =>
-  [wordLocale, "en-GB", "en-US", "en-SE"].find((tag) => orderIn(tag) === dateOrder()) ?? wordLocale;
+const orderLocale = (): string => [wordLocale, "en-GB", "en-US", "en-SE"].find((tag) => orderIn(tag) === dateOrder()) ?? wordLocale;
 
 let regionClock: Formats["clock"];
 
@@ -62,20 +57,14 @@ let regionClock: Formats["clock"];
 export function formatter(options: Options): Intl.DateTimeFormat {
   const clock = chosen().clock ?? (regionClock ??= cached(region, { hour: "numeric" }).resolvedOptions().hour12 ? "h12" : "h23");
   // Only English has a variant for each order. Japanese counts 12 hours from 0.
-  return cached(
-    `${/^en/.test(wordLocale) ? orderLocale() : wordLocale}-u-hc-${clock === "h12" && language === "ja" ? "h11" : clock}`,
-    options,
-  );
+  return cached(`${/^en/.test(wordLocale) ? orderLocale() : wordLocale}-u-hc-${clock === "h12" && language === "ja" ? "h11" : clock}`, options);
 }
 
 /** Return a date in digits. */
-export const numericDate = (ms: number, options: Options = { dateStyle: "short" }): string =>
-  cached(orderLocale(), options).format(ms);
+export const numericDate = (ms: number, options: Options = { dateStyle: "short" }): string => cached(orderLocale(), options).format(ms);
 
 const format = (ms: number, dateStyle?: Options["dateStyle"], timeStyle?: Options["timeStyle"]): string =>
-  dateStyle === "short"
-    ? numericDate(ms) + (timeStyle ? `, ${format(ms, undefined, timeStyle)}` : "")
-    : formatter({ dateStyle, timeStyle }).format(ms);
+  dateStyle === "short" ? numericDate(ms) + (timeStyle ? `, ${format(ms, undefined, timeStyle)}` : "") : formatter({ dateStyle, timeStyle }).format(ms);
 
 /** Return midnight of the day that a time is in, in the reader's time zone. */
 export function dayOf(ms: number): number {
@@ -147,8 +136,7 @@ export function ago(ms: number, nowMs: number): string {
   for (const [index, [unit, size]] of UNITS.entries()) {
     // Rounding can fill a unit: 59.6 minutes are an hour, and 12 months a year.
     const smaller = UNITS[index + 1]?.[1] ?? 1;
-    if (Math.round(Math.abs(seconds) / smaller) >= Math.floor(size / smaller))
-      return counted.format(Math.sign(seconds) * Math.round(Math.abs(seconds) / size), unit);
+    if (Math.round(Math.abs(seconds) / smaller) >= Math.floor(size / smaller)) return counted.format(Math.sign(seconds) * Math.round(Math.abs(seconds) / size), unit);
   }
   return relative.format(0, "second");
 }

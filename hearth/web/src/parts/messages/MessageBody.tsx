@@ -120,12 +120,9 @@ export function MessageBody(props: Place & { elementId?: string }): JSX.Element 
     }
   };
   const onlyYou = untrack(() => props.message.flags & MessageFlag.EPHEMERAL) ? <OnlyYou message={props.message} /> : null;
-  const result =
-    untrack(() => props.message.type === 46) && createMemo(() => form() === "system" && <PollResult message={props.message} />);
+  const result = untrack(() => props.message.type === 46) && createMemo(() => form() === "system" && <PollResult message={props.message} />);
   const reacted = createMemo(() => form() !== "leaving" && Boolean(props.message.reactions?.length));
-  const threaded = createMemo(
-    () => Boolean(props.message.flags & MessageFlag.HAS_THREAD) || props.message.type === MessageType.THREAD_CREATED,
-  );
+  const threaded = createMemo(() => Boolean(props.message.flags & MessageFlag.HAS_THREAD) || props.message.type === MessageType.THREAD_CREATED);
   return (
     <div class={styles.body} id={props.elementId}>
       {shown(form())}
@@ -140,9 +137,7 @@ export function MessageBody(props: Place & { elementId?: string }): JSX.Element 
 function Copy(props: Place): JSX.Element {
   const gate = createMemo(() => sourceGate(props.message));
   meetThread(() => gate() && props.message.message_reference?.channel_id);
-  return (
-    <GatedQuote guildId={gate()}>{props.message.message_snapshots ? <Forward {...props} /> : <Text {...props} />}</GatedQuote>
-  );
+  return <GatedQuote guildId={gate()}>{props.message.message_snapshots ? <Forward {...props} /> : <Text {...props} />}</GatedQuote>;
 }
 
 function Forward(props: Place): JSX.Element {
@@ -159,17 +154,7 @@ function Text(props: Place): JSX.Element {
   /** Whether there is more than text. One question for all kinds, because most messages have none. */
   const more = createMemo(() => {
     const { edited_timestamp, attachments, sticker_items, embeds, components, content, poll, flags, bridge } = props.message;
-    return Boolean(
-      bridge ||
-      poll ||
-      flags & MessageFlag.PUBLISHED ||
-      edited_timestamp ||
-      attachments?.length ||
-      sticker_items?.length ||
-      embeds?.length ||
-      components?.length ||
-      content.includes("://"),
-    );
+    return Boolean(bridge || poll || flags & MessageFlag.PUBLISHED || edited_timestamp || attachments?.length || sticker_items?.length || embeds?.length || components?.length || content.includes("://"));
   });
   /** Whether the bot lays the message out. It then shows only the files that it names, and changes at each press. */
   const laidOut = () => props.message.flags & MessageFlag.COMPONENTS_V2;
@@ -218,11 +203,7 @@ function Text(props: Place): JSX.Element {
           <Show when={props.message.poll}>
             <Poll message={props.message} />
           </Show>
-          <Attachments
-            list={laidOut() ? [] : props.message.attachments}
-            channelId={props.message.channel_id}
-            messageId={props.id}
-          />
+          <Attachments list={laidOut() ? [] : props.message.attachments} channelId={props.message.channel_id} messageId={props.id} />
           <Stickers list={props.message.sticker_items} />
           <Linked message={props.message} guildId={guildId()} />
           <ComponentsHost message={props.message} />
@@ -246,11 +227,6 @@ function Threaded(props: Place): JSX.Element {
 function Reacted(props: Place): JSX.Element {
   const can = () => actionsOf(props.message, props.channel);
   return (
-    <Reactions
-      message={props.message}
-      guildId={props.channel.guild_id}
-      addable={Boolean(can().react)}
-      onAdd={(beside) => can().react?.(beside)}
-    />
+    <Reactions message={props.message} guildId={props.channel.guild_id} addable={Boolean(can().react)} onAdd={(beside) => can().react?.(beside)} />
   );
 }

@@ -98,8 +98,7 @@ export function actionsOf(message: Message, of: Channel): MessageActions {
     found.quick = (emoji) => void attempt(() => actions.react(message, { ...emoji }, !hasReacted(message, emoji)));
   }
   if (open && of.guild_id && message.reactions?.length && may(channel, "MANAGE_MESSAGES")) {
-    found.clearReactions = (emoji) =>
-      void attempt(async () => (await import("./reactions/questions.ts")).askToClearReactions(message, emoji));
+    found.clearReactions = (emoji) => void attempt(async () => (await import("./reactions/questions.ts")).askToClearReactions(message, emoji));
   }
   if (written && may(channel, "SEND_MESSAGES")) {
     found.reply = () => {
@@ -120,31 +119,21 @@ export function actionsOf(message: Message, of: Channel): MessageActions {
   if (open && written && may(channel, "PIN_MESSAGES")) found.pin = () => void attempt(() => setPinned(message, !message.pinned));
   const { poll, flags } = message;
   const copiable = written && !poll && !(flags & MessageFlag.LOADING);
-  if (copiable && may(channel, "READ_MESSAGE_HISTORY"))
-    found.forward = () => openDialog({ kind: "forward", messages: [message] });
-  if (written && of.guild_id && may(channel, "MANAGE_MESSAGES") && may(channel, "READ_MESSAGE_HISTORY"))
-    found.move = () => openDialog({ kind: "move", source: of, messages: [message] });
-  const unpublished =
-    copiable &&
-    of.type === ChannelType.ANNOUNCEMENT &&
-    !message.message_snapshots &&
-    !(flags & (MessageFlag.PUBLISHED | MessageFlag.FOLLOWED));
-  if (unpublished && may(channel, "SEND_MESSAGES") && (own || may(channel, "MANAGE_MESSAGES")))
-    found.publish = () => ask("askToPublish", message);
-  if (own && poll && !poll.results?.is_finalized && !isReadOnly(of.guild_id) && !dmLockOf(channel))
-    found.endPoll = () => ask("askToEndPoll", message);
+  if (copiable && may(channel, "READ_MESSAGE_HISTORY")) found.forward = () => openDialog({ kind: "forward", messages: [message] });
+  if (written && of.guild_id && may(channel, "MANAGE_MESSAGES") && may(channel, "READ_MESSAGE_HISTORY")) found.move = () => openDialog({ kind: "move", source: of, messages: [message] });
+  const unpublished = copiable && of.type === ChannelType.ANNOUNCEMENT && !message.message_snapshots && !(flags & (MessageFlag.PUBLISHED | MessageFlag.FOLLOWED));
+  if (unpublished && may(channel, "SEND_MESSAGES") && (own || may(channel, "MANAGE_MESSAGES"))) found.publish = () => ask("askToPublish", message);
+  if (own && poll && !poll.results?.is_finalized && !isReadOnly(of.guild_id) && !dmLockOf(channel)) found.endPoll = () => ask("askToEndPoll", message);
   if (may(channel, "READ_MESSAGE_HISTORY")) {
     found.unread = () => void attempt(() => actions.unread(message));
-    found.later = () =>
-      void attempt(async () => {
-        const { saveOnce } = await import("../../actions/messages/saved.ts");
-        say((await saveOnce(message)) ? words.saved : words.alreadySaved);
-      });
+    found.later = () => void attempt(async () => {
+      const { saveOnce } = await import("../../actions/messages/saved.ts");
+      say((await saveOnce(message)) ? words.saved : words.alreadySaved);
+    });
   }
   if (((own && !message.page?.has_coauthors) || may(channel, "MANAGE_MESSAGES")) && !UNDELETABLE.has(message.type)) {
     found.remove = (event) => (event?.shiftKey ? removeSoon([message]) : attemptDelete(message));
-    if (open && written && message.content && (message.embeds.length || hidesEmbeds(message)))
-      found.embeds = () => void attempt(() => actions.showEmbeds(message, hidesEmbeds(message)));
+    if (open && written && message.content && (message.embeds.length || hidesEmbeds(message))) found.embeds = () => void attempt(() => actions.showEmbeds(message, hidesEmbeds(message)));
   }
   if ((found.remove || found.forward) && !isLeaving(message.id)) found.select = () => startSelection(message);
   if (isGuestPage) return { react: found.react, quick: found.quick, reply: found.reply, edit: found.edit, remove: found.remove };

@@ -15,10 +15,7 @@ import { span } from "../shell/durations.ts";
 import { wordsOf } from "../guilds/roles/permissionWords.ts";
 
 /** The actions that the log can be filtered by, in the order of the menu. */
-const ORDER = [
-  1, 10, 11, 12, 13, 14, 15, 110, 111, 112, 20, 21, 22, 23, 24, 25, 28, 80, 81, 82, 30, 31, 32, 40, 41, 42, 50, 51, 52, 60, 61,
-  62, 90, 91, 92, 100, 101, 102, 72, 73, 74, 75, 140, 141, 142, 143, 144, 145, 146, 121,
-] as const;
+const ORDER = [1, 10, 11, 12, 13, 14, 15, 110, 111, 112, 20, 21, 22, 23, 24, 25, 28, 80, 81, 82, 30, 31, 32, 40, 41, 42, 50, 51, 52, 60, 61, 62, 90, 91, 92, 100, 101, 102, 72, 73, 74, 75, 140, 141, 142, 143, 144, 145, 146, 121] as const;
 export const ACTIONS: [value: string, text: string][] = ORDER.map((type) => [String(type), text.kinds[type]]);
 
 /** Values that say nothing about something that was created or deleted. */
@@ -26,39 +23,11 @@ const NOTHING = new Set<string>([text.no, text.noColour, text.off, text.unlimite
 /** Whole settings for newcomers, and changes that the sentence says already. */
 const WHOLE =
   /^(member_verification|welcome_(screen|message)|prompts|default_channel_ids|new_member_actions|resource_channels|target_user_ids|in_raid_queue|guest_channel_id|application_status)$/;
-const SILENT = new Set([
-  "type",
-  "uses",
-  "inviter_id",
-  "flags",
-  "code",
-  "id",
-  "format_type",
-  "entity_type",
-  "privacy_level",
-  "token_replaced",
-  "feed",
-  "application_id",
-  "flagged",
-  "note_id",
-  "restored",
-  "event_type",
-  "trigger_type",
-  "report",
-  "appeal",
-  "imported_author",
-  "banned_author",
-  "proof",
-  "personal_link",
-  "imported_messages",
-  "role_menu",
-  "page",
-  "export",
-]);
+const SILENT = new Set(["type", "uses", "inviter_id", "flags", "code", "id", "format_type", "entity_type", "privacy_level", "token_replaced", "feed", "application_id", "flagged", "note_id", "restored", "event_type", "trigger_type", "report", "appeal", "imported_author", "banned_author", "proof", "personal_link", "imported_messages", "role_menu", "page", "export"]);
+
 
 /** Return who made an entry that has no user. The server's `sso_groups.py` writes these reasons. */
-export const systemActorOf = (entry: Pick<AuditEntry, "reason">): string =>
-  /^(A|No) single sign-on group /.test(entry.reason ?? "") ? text.sso : text.operator;
+export const systemActorOf = (entry: Pick<AuditEntry, "reason">): string => (/^(A|No) single sign-on group /.test(entry.reason ?? "") ? text.sso : text.operator);
 
 function value(entry: AuditEntry, key: string, pick: "old_value" | "new_value"): unknown {
   return entry.changes?.find((one) => one.key === key)?.[pick];
@@ -76,27 +45,17 @@ const channelOf = (id: Id | null | undefined, otherwise: string = text.deletedCh
 const threadOf = (entry: AuditEntry): string => channels[entry.target_id ?? ""]?.name ?? target(entry);
 
 /** Return the ID that may be of a thread, if the sentence of an entry needs its name. */
-export const threadIn = (entry: AuditEntry): Id | null | undefined =>
-  [73, 111].includes(entry.action_type) ? entry.target_id : entry.options?.channel_id;
+export const threadIn = (entry: AuditEntry): Id | null | undefined => ([73, 111].includes(entry.action_type) ? entry.target_id : entry.options?.channel_id);
 
 type Deeds = typeof text.deeds;
 
 /** Return a sentence for an entry. `by` is the name of the person who did it, as text or as an element. `person` makes such a name of its target. */
-export function deedOf<By extends Parameters<Deeds["community"]>[0]["by"]>(
-  entry: AuditEntry,
-  guildId: Id,
-  by: By,
-  person?: (id: Id) => By,
-) {
+export function deedOf<By extends Parameters<Deeds["community"]>[0]["by"]>(entry: AuditEntry, guildId: Id, by: By, person?: (id: Id) => By) {
   const { target_id: id, options = {} } = entry;
   const deeds = text.deeds;
   const name = id ? (person?.(id) ?? nameIn(guildId, id)) : text.deleted;
   const role = (id && roles[guildId]?.[id]?.name) || target(entry);
-  const rules = {
-    by,
-    channel: channelOf(id),
-    target: options.type === "1" ? nameIn(guildId, options.id ?? "") : `@${options.role_name ?? "everyone"}`.replace(/^@@/, "@"),
-  };
+  const rules = { by, channel: channelOf(id), target: options.type === "1" ? nameIn(guildId, options.id ?? "") : `@${options.role_name ?? "everyone"}`.replace(/^@@/, "@") };
   const code = String(value(entry, "code", "old_value") ?? value(entry, "code", "new_value") ?? "");
   const where = channelOf(options.channel_id);
   if (entry.changes?.[0]?.key === "moved_messages") return deeds.messagesMoved({ by, channel: channelOf(id) });
@@ -115,8 +74,7 @@ export function deedOf<By extends Parameters<Deeds["community"]>[0]["by"]>(
       return deeds.guide({ by });
     case 1:
       if (value(entry, "export", "new_value")) return deeds.exported({ by });
-      if (entry.changes?.[0]?.key === "role_menu")
-        return deeds.roleMenu[entry.changes[0].new_value as keyof Deeds["roleMenu"]]({ by, channel: where });
+      if (entry.changes?.[0]?.key === "role_menu") return deeds.roleMenu[entry.changes[0].new_value as keyof Deeds["roleMenu"]]({ by, channel: where });
       if (entry.changes?.[0]?.key === "page") return deeds.pageEditors({ by, channel: where });
       if (value(entry, "member_verification", "new_value")) return deeds.rules({ by });
       if (value(entry, "welcome_screen", "new_value")) return deeds.welcome({ by });
@@ -144,31 +102,23 @@ export function deedOf<By extends Parameters<Deeds["community"]>[0]["by"]>(
     case 21:
       return deeds.pruned({ by, count: Number(options.members_removed ?? 0) });
     case 22:
-      return Number(options.delete_message_seconds)
-        ? deeds.bannedAnd({ by, name, time: span(Number(options.delete_message_seconds)) })
-        : deeds.banned({ by, name });
+      return Number(options.delete_message_seconds) ? deeds.bannedAnd({ by, name, time: span(Number(options.delete_message_seconds)) }) : deeds.banned({ by, name });
     case 23:
       return deeds.unbanned({ by, name });
     case 24:
       for (const key of ["report", "appeal"] as const) if (value(entry, key, "new_value")) return text.automod[key]({ by, name });
-      if (entry.changes?.[0]?.key === "imported_author")
-        return (value(entry, "imported_author", "new_value") ? deeds.claimed : deeds.released)({ by, name });
+      if (entry.changes?.[0]?.key === "imported_author") return (value(entry, "imported_author", "new_value") ? deeds.claimed : deeds.released)({ by, name });
       if (entry.changes?.[0]?.key === "banned_author") return deeds.bannedAuthor({ by, name });
       if (entry.changes?.[0]?.key === "personal_link") return deeds.personalLink({ by, name });
       if (entry.changes?.[0]?.key === "imported_messages") return deeds.erased({ by });
-      if (entry.changes?.[0]?.key === "flagged")
-        return (value(entry, "flagged", "new_value") ? deeds.flagged : deeds.unflagged)({ by, name });
-      if (entry.changes?.[0]?.key === "note_id")
-        return (value(entry, "note_id", "new_value") ? deeds.noted : deeds.noteDeleted)({ by, name });
+      if (entry.changes?.[0]?.key === "flagged") return (value(entry, "flagged", "new_value") ? deeds.flagged : deeds.unflagged)({ by, name });
+      if (entry.changes?.[0]?.key === "note_id") return (value(entry, "note_id", "new_value") ? deeds.noted : deeds.noteDeleted)({ by, name });
       if (value(entry, "guest_channel_id", "new_value")) return deeds.guestAdmitted({ by, name });
       if (value(entry, "in_raid_queue", "old_value")) return deeds.admitted({ by, name });
-      if (value(entry, "application_status", "new_value"))
-        return (value(entry, "application_status", "new_value") === "APPROVED" ? deeds.approved : deeds.rejected)({ by, name });
+      if (value(entry, "application_status", "new_value")) return (value(entry, "application_status", "new_value") === "APPROVED" ? deeds.approved : deeds.rejected)({ by, name });
       if (value(entry, "communication_disabled_until", "new_value")) return deeds.timedOut({ by, name });
       if (entry.changes?.length === 1 && entry.changes[0]?.key === "nick") return deeds.renamed({ by, name });
-      return value(entry, "communication_disabled_until", "old_value")
-        ? deeds.timeoutEnded({ by, name })
-        : deeds.memberChanged({ by, name });
+      return value(entry, "communication_disabled_until", "old_value") ? deeds.timeoutEnded({ by, name }) : deeds.memberChanged({ by, name });
     case 25:
       return deeds.rolesChanged({ by, name });
     case 28:
@@ -194,10 +144,7 @@ export function deedOf<By extends Parameters<Deeds["community"]>[0]["by"]>(
     case 50:
       return (value(entry, "feed", "new_value") ? deeds.feedCreated : deeds.webhookCreated)({ by, name: target(entry) });
     case 51:
-      return (value(entry, "token_replaced", "new_value") ? deeds.webhookReplaced : deeds.webhookChanged)({
-        by,
-        name: users[id ?? ""]?.username ?? target(entry),
-      });
+      return (value(entry, "token_replaced", "new_value") ? deeds.webhookReplaced : deeds.webhookChanged)({ by, name: users[id ?? ""]?.username ?? target(entry) });
     case 52:
       return (value(entry, "feed", "old_value") ? deeds.feedDeleted : deeds.webhookDeleted)({ by, name: target(entry) });
     case 60:
@@ -263,13 +210,7 @@ export function linesOf(entry: AuditEntry, guildId: Id): Line[] {
   return (entry.changes ?? []).flatMap(settingsOf).flatMap((change) => {
     if (SILENT.has(change.key)) return [];
     if (WHOLE.test(change.key)) return [];
-    if (change.key === "role_ids")
-      return [
-        {
-          what: text.fields.role_ids,
-          is: ((change.new_value ?? change.old_value) as Id[]).map((id) => roles[guildId]?.[id]?.name ?? text.deleted).join(", "),
-        },
-      ];
+    if (change.key === "role_ids") return [{ what: text.fields.role_ids, is: ((change.new_value ?? change.old_value) as Id[]).map((id) => roles[guildId]?.[id]?.name ?? text.deleted).join(", ") }];
     if (entry.action_type === 121) return [limitLine(change, guildId)];
     if (["permissions", "allow", "deny"].includes(change.key)) return bits(change);
     const [was, is] = [shown(change.key, change.old_value, guildId), shown(change.key, change.new_value, guildId)];
@@ -302,14 +243,7 @@ function limitLine({ key, old_value, new_value }: AuditChange, guildId: Id): Lin
   const [was, is] = [old_value, new_value] as (Limit | undefined)[];
   const type = (was ?? is)?.type;
   const role = `@${roles[guildId]?.[key]?.name.replace(/^@/, "") ?? text.deleted}`;
-  const what =
-    type === TargetType.USER
-      ? nameIn(guildId, key)
-      : type === TargetType.ROLE
-        ? role
-        : key === allChannels(guildId)
-          ? text.allChannels
-          : channelOf(key);
+  const what = type === TargetType.USER ? nameIn(guildId, key) : type === TargetType.ROLE ? role : key === allChannels(guildId) ? text.allChannels : channelOf(key);
   const said = (limit?: Limit) => limit && (limit.permission ? text.commandAllowed : text.commandDenied);
   return { what, was: said(was), is: said(is) };
 }
@@ -320,11 +254,7 @@ function bits(change: AuditChange): Line[] {
   const said = (some: bigint) => names(some).map(wordsOf).join(", ");
   const [gone, come] = [said(was & ~is), said(is & ~was)];
   const [added, removed] =
-    change.key === "permissions"
-      ? [text.gained, text.lost]
-      : change.key === "allow"
-        ? [text.allowAdded, text.allowRemoved]
-        : [text.denyAdded, text.denyRemoved];
+    change.key === "permissions" ? [text.gained, text.lost] : change.key === "allow" ? [text.allowAdded, text.allowRemoved] : [text.denyAdded, text.denyRemoved];
   return [...(come ? [{ what: added, is: come }] : []), ...(gone ? [{ what: removed, was: gone }] : [])];
 }
 
@@ -334,10 +264,7 @@ const FORUM_CHOICES: Record<string, Record<string, string>> = {
   default_tag_setting: { match_some: forums.someTags, match_all: forums.allTags },
 };
 
-const tagName = (id: Id): string =>
-  Object.values(channels)
-    .flatMap((one) => one.available_tags ?? [])
-    .find((tag) => tag.id === id)?.name ?? text.deleted;
+const tagName = (id: Id): string => Object.values(channels).flatMap((one) => one.available_tags ?? []).find((tag) => tag.id === id)?.name ?? text.deleted;
 
 const emojiName = ({ emoji_id, emoji_name }: EmojiChoice, guildId: Id): string =>
   emoji_name ?? guilds[guildId]?.emojis.find((one) => one.id === emoji_id)?.name ?? text.deleted;

@@ -12,14 +12,7 @@ export type Asked =
   | { kind: "invite"; channelId: Id }
   | { kind: "notify"; guildId?: Id; channelId?: Id }
   | { kind: "mute"; at: Spot; guildId?: Id; channelId?: Id }
-  | {
-      kind: "moderate";
-      guildId: Id;
-      userId: Id;
-      what: "kick" | "ban" | "timeout" | "messages" | "rename";
-      reason?: string;
-      seconds?: number;
-    }
+  | { kind: "moderate"; guildId: Id; userId: Id; what: "kick" | "ban" | "timeout" | "messages" | "rename"; reason?: string; seconds?: number }
   | { kind: "person"; guildId: Id; userId: Id }
   | { kind: "access"; guildId: Id; userId: Id }
   | { kind: "claim"; guildId: Id; authorId?: Id }

@@ -78,12 +78,7 @@ export function put(list: Message[]): void {
     produce((all) => {
       for (const message of list) {
         if (isGone(message.id, message.channel_id)) continue;
-        for (const user of [
-          message.author,
-          ...(message.message_snapshots?.[0]?.message ?? message).mentions,
-          message.referenced_message?.author,
-        ])
-          learn(user);
+        for (const user of [message.author, ...(message.message_snapshots?.[0]?.message ?? message).mentions, message.referenced_message?.author]) learn(user);
         all[message.id] = message;
       }
     }),
@@ -101,9 +96,7 @@ export function place(
 ): void {
   batch(() => {
     // Events that overtook the page had nothing to change yet.
-    stale ||=
-      (full.atEnd && (skipped.get(channelId) ?? 0) > since) ||
-      page.some(({ id }) => !messages[id] && !isGone(id, channelId) && (changed.get(id) ?? 0) > since);
+    stale ||= (full.atEnd && (skipped.get(channelId) ?? 0) > since) || page.some(({ id }) => !messages[id] && !isGone(id, channelId) && (changed.get(id) ?? 0) > since);
     stale ||= (gaps.get(channelId) ?? 0) > since;
     // Events that arrived since the request are newer than the page.
     put(page.filter(({ id }) => !messages[id] || (changed.get(id) ?? 0) <= since));
@@ -112,21 +105,11 @@ export function place(
     if (!was || where === "around" || where === "newest") {
       // Events that arrived while the page was loading are newer, and stay.
       const last = sorted(ids).at(-1);
-      const live =
-        was?.atEnd && full.atEnd
-          ? was.ids.filter((id) => compare(id, last ?? "0") > 0 && compare(id, was.missed ?? "0") > 0)
-          : [];
+      const live = was?.atEnd && full.atEnd ? was.ids.filter((id) => compare(id, last ?? "0") > 0 && compare(id, was.missed ?? "0") > 0) : [];
       const next = new Set([...ids, ...live]);
       forget((was?.ids ?? []).filter((id) => !next.has(id)));
       const gapAfter = live.length && (stale || !isLive(channelId)) ? last : full.gapAfter;
-      setStretches(channelId, {
-        ids: sorted(next),
-        atStart: full.atStart ?? false,
-        atEnd: full.atEnd ?? false,
-        stale,
-        missed: stale ? last : undefined,
-        gapAfter,
-      });
+      setStretches(channelId, { ids: sorted(next), atStart: full.atStart ?? false, atEnd: full.atEnd ?? false, stale, missed: stale ? last : undefined, gapAfter });
       return;
     }
     setStretches(channelId, {
@@ -245,9 +228,7 @@ const voted = (on: boolean) => (d: { message_id: Id; user_id: Id; answer_id: num
 
 /** Replace the person's own votes before the server confirms them. */
 export function voteAtOnce(messageId: Id, answerIds: number[]): void {
-  change(messageId, ({ poll }) =>
-    poll?.answers.forEach(({ answer_id: id }) => countVote(poll, id, answerIds.includes(id), true)),
-  );
+  change(messageId, ({ poll }) => poll?.answers.forEach(({ answer_id: id }) => countVote(poll, id, answerIds.includes(id), true)));
 }
 
 export const reducers: Reducers = {

@@ -30,33 +30,20 @@ const text = events.dates;
 /** `loads` changes whenever the event was loaded again. */
 export function Details(props: { event: Planned; loads: number; reload: () => Promise<void> }): JSX.Element {
   const { event } = props;
-  const creatorName = createLoadedName(
-    () => event.guild_id,
-    () => event.creator_id,
-  );
+  const creatorName = createLoadedName(() => event.guild_id, () => event.creator_id);
   const [openDateId, setOpenDateId] = createSignal<Id>();
-  const [dates] = createResource(
-    () => props.loads,
-    async () => (event.recurrence_rule ? listDates(event) : []),
-  );
+  const [dates] = createResource(() => props.loads, async () => (event.recurrence_rule ? listDates(event) : []));
   const [menu, setMenu] = createSignal<{ at: Spot; date: Occurrence } | null>(null);
   const [moving, setMoving] = createSignal<Occurrence | null>(null);
   const run = (work: () => Promise<unknown>) => void attempt(work).then(props.reload);
   /** Whether a date is under way. Only its end can then change. */
-  const isRunning = (date: Occurrence) =>
-    event.status === Status.ACTIVE && date.event_exception_id === loaded(dates)?.[0]?.event_exception_id;
+  const isRunning = (date: Occurrence) => event.status === Status.ACTIVE && date.event_exception_id === loaded(dates)?.[0]?.event_exception_id;
   const items = (date: Occurrence): MenuItem[] => {
     const list: MenuItem[] = [];
     if (!date.is_canceled) list.push({ text: text.move, icon: "clock", run: () => setMoving(date) });
     if (isRunning(date)) return list;
     if (date.has_exception) list.push({ text: text.restore, icon: "back", run: () => run(() => changeDate(event, date, null)) });
-    if (!date.is_canceled)
-      list.push({
-        text: text.cancel,
-        icon: "close",
-        bad: true,
-        run: () => run(() => changeDate(event, date, { is_canceled: true })),
-      });
+    if (!date.is_canceled) list.push({ text: text.cancel, icon: "close", bad: true, run: () => run(() => changeDate(event, date, { is_canceled: true })) });
     return list;
   };
   const isOpen = (date: Occurrence) => date.event_exception_id === openDateId();
@@ -97,12 +84,7 @@ export function Details(props: { event: Planned; loads: number; reload: () => Pr
                     <DateRsvpButtons event={event} date={date()} run={run} />
                   </Show>
                   <Show when={mayChange(event)}>
-                    <IconButton
-                      icon="dots"
-                      label={events.more({ name: whenOf(date()) })}
-                      aria-haspopup="menu"
-                      onClick={(click) => setMenu({ at: below(click.currentTarget), date: date() })}
-                    />
+                    <IconButton icon="dots" label={events.more({ name: whenOf(date()) })} aria-haspopup="menu" onClick={(click) => setMenu({ at: below(click.currentTarget), date: date() })} />
                   </Show>
                   <Show when={isOpen(date())}>
                     <div class={styles.part}>
@@ -120,9 +102,7 @@ export function Details(props: { event: Planned; loads: number; reload: () => Pr
         {({ at, date }) => <Menu label={whenOf(date)} at={at} items={items(date)} onClose={() => setMenu(null)} />}
       </Show>
       <Show when={moving()} keyed>
-        {(date) => (
-          <Move event={event} date={date} running={isRunning(date)} onClose={() => void (setMoving(null), props.reload())} />
-        )}
+        {(date) => <Move event={event} date={date} running={isRunning(date)} onClose={() => void (setMoving(null), props.reload())} />}
       </Show>
     </>
   );
@@ -177,10 +157,7 @@ function Move(props: { event: Planned; date: Occurrence; running: boolean; onClo
     // Without an end of its own, a date follows the length of its series.
     const usual = Date.parse(props.event.scheduled_end_time ?? "") - Date.parse(props.event.scheduled_start_time);
     const scheduled_end_time = end() && length() !== usual ? new Date(end()).toISOString() : null;
-    await changeDate(props.event, props.date, {
-      ...(!props.running && { scheduled_start_time: new Date(start()).toISOString() }),
-      scheduled_end_time,
-    });
+    await changeDate(props.event, props.date, { ...(!props.running && { scheduled_start_time: new Date(start()).toISOString() }), scheduled_end_time });
     props.onClose();
   });
   return (

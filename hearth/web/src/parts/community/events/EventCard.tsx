@@ -25,26 +25,14 @@ import { iconOf, mayChange, placeOf, whenOf } from "./words.ts";
 const WEEK_S = 604_800;
 
 /** A `whole` card has the full description, and no button for the details. */
-export function EventCard(props: {
-  event: Planned;
-  whole: boolean;
-  reload: () => Promise<void>;
-  onOpen: () => void;
-  onEdit: () => void;
-  onLeave: () => void;
-}): JSX.Element {
+export function EventCard(props: { event: Planned; whole: boolean; reload: () => Promise<void>; onOpen: () => void; onEdit: () => void; onLeave: () => void }): JSX.Element {
   const { event } = props;
   const [menu, setMenu] = createSignal<Spot | null>(null);
   const running = () => event.status === Status.ACTIVE;
   const channel = () => channels[event.channel_id ?? ""];
   const run = (work: () => Promise<unknown>) => void attempt(work).then(props.reload);
   const ask = (words: typeof text.ask.delete, work: () => Promise<unknown>) =>
-    confirm({
-      title: words.title({ name: event.name }),
-      text: words.text,
-      action: words.action,
-      run: () => work().then(props.reload),
-    });
+    confirm({ title: words.title({ name: event.name }), text: words.text, action: words.action, run: () => work().then(props.reload) });
   const enter = () => {
     const there = channel();
     if (!there) return;
@@ -52,21 +40,15 @@ export function EventCard(props: {
     join(there);
     props.onLeave();
   };
-  const door = () =>
-    [channel(), ...channelTree(event.guild_id).flatMap((branch) => branch.channels)].find(
-      (one) => isWritten(one) && may(one, "CREATE_INSTANT_INVITE"),
-    );
+  const door = () => [channel(), ...channelTree(event.guild_id).flatMap((branch) => branch.channels)].find((one) => isWritten(one) && may(one, "CREATE_INSTANT_INVITE"));
   const createLink = async (channelId: string) => {
     const { code } = await createInvite(channelId, { max_age: WEEK_S, max_uses: 0 });
     return `${publicOrigin()}/invite/${code}?event=${event.id}`;
   };
   const items = (): MenuItem[] => {
-    const list: MenuItem[] = [
-      { text: text.copyLink, icon: "link", run: () => void copy(`${publicOrigin()}/events/${event.guild_id}/${event.id}`) },
-    ];
+    const list: MenuItem[] = [{ text: text.copyLink, icon: "link", run: () => void copy(`${publicOrigin()}/events/${event.guild_id}/${event.id}`) }];
     const entrance = door();
-    if (entrance)
-      list.push({ text: text.copyInvite, icon: "mail", run: () => void attempt(() => copy(createLink(entrance.id))) });
+    if (entrance) list.push({ text: text.copyInvite, icon: "mail", run: () => void attempt(() => copy(createLink(entrance.id))) });
     list.push({
       text: text.calendar.add,
       icon: "calendar",
@@ -74,26 +56,12 @@ export function EventCard(props: {
     });
     if (!mayChange(event)) return list;
     list.push({ text: text.edit, icon: "pencil", apart: true, run: props.onEdit });
-    if (running())
-      list.push({
-        text: text.end,
-        icon: "stop",
-        run: () => ask(text.ask.end, () => changeEvent(event, { status: Status.COMPLETED })),
-      });
+    if (running()) list.push({ text: text.end, icon: "stop", run: () => ask(text.ask.end, () => changeEvent(event, { status: Status.COMPLETED })) });
     else list.push({ text: text.start, icon: "play", run: () => run(() => changeEvent(event, { status: Status.ACTIVE })) });
     const last = running()
       ? () => ask(text.ask.delete, () => deleteEvent(event))
-      : () =>
-          ask(event.recurrence_rule ? text.ask.cancelSeries : text.ask.cancel, () =>
-            changeEvent(event, { status: Status.CANCELED }),
-          );
-    list.push({
-      text: running() ? text.ask.delete.action : event.recurrence_rule ? text.ask.cancelSeries.action : text.ask.cancel.action,
-      icon: "trash",
-      bad: true,
-      apart: true,
-      run: last,
-    });
+      : () => ask(event.recurrence_rule ? text.ask.cancelSeries : text.ask.cancel, () => changeEvent(event, { status: Status.CANCELED }));
+    list.push({ text: running() ? text.ask.delete.action : event.recurrence_rule ? text.ask.cancelSeries.action : text.ask.cancel.action, icon: "trash", bad: true, apart: true, run: last });
     return list;
   };
   return (
@@ -104,14 +72,10 @@ export function EventCard(props: {
           <span class={styles.live}>{shell.channels.live}</span>
         </Show>
         <time datetime={event.scheduled_start_time}>{whenOf(event)}</time>
-        <Show when={event.recurrence_rule}>
-          {(rule) => <span class="soft">{describeRule(rule(), new Date(event.scheduled_start_time))}</span>}
-        </Show>
+        <Show when={event.recurrence_rule}>{(rule) => <span class="soft">{describeRule(rule(), new Date(event.scheduled_start_time))}</span>}</Show>
       </p>
       <h3 dir="auto">{event.name}</h3>
-      <Show when={event.description}>
-        {(about) => <Markdown text={about()} guildId={event.guild_id} class={props.whole ? undefined : styles.brief} />}
-      </Show>
+      <Show when={event.description}>{(about) => <Markdown text={about()} guildId={event.guild_id} class={props.whole ? undefined : styles.brief} />}</Show>
       <div class={styles.foot}>
         <p class={styles.facts}>
           <span>
@@ -134,13 +98,7 @@ export function EventCard(props: {
               {text.details}
             </Button>
           </Show>
-          <IconButton
-            icon="dots"
-            label={text.more({ name: event.name })}
-            aria-haspopup="menu"
-            aria-expanded={menu() !== null}
-            onClick={(click) => setMenu(below(click.currentTarget))}
-          />
+          <IconButton icon="dots" label={text.more({ name: event.name })} aria-haspopup="menu" aria-expanded={menu() !== null} onClick={(click) => setMenu(below(click.currentTarget))} />
         </div>
       </div>
       <Show when={menu()}>{(at) => <Menu label={event.name} at={at()} items={items()} onClose={() => setMenu(null)} />}</Show>

@@ -3,18 +3,7 @@ import { createEffect, createSignal, type JSX, on, Show } from "solid-js";
 import { createStore } from "solid-js/store";
 import { changeEvent, createEvent } from "../../../actions/community/planned.ts";
 import { changedFields } from "../../../core/api/edits.ts";
-import {
-  canStartOn,
-  coverUrl,
-  type Planned,
-  RHYTHMS,
-  type Rhythm,
-  rhythmOf,
-  ruleOf,
-  Status,
-  Where,
-  zoneOf,
-} from "../../../core/community/planned.ts";
+import { canStartOn, coverUrl, type Planned, RHYTHMS, type Rhythm, rhythmOf, ruleOf, Status, Where, zoneOf } from "../../../core/community/planned.ts";
 import { fieldTime } from "../../../core/time/fields.ts";
 import { Refusal, reasonOf } from "../../../core/api/refusal.ts";
 import { addFieldWords } from "../../../core/api/refusals.ts";
@@ -53,10 +42,7 @@ export function EventForm(props: {
   const { guildId, event } = props;
   const running = event?.status === Status.ACTIVE;
   const zone = zoneOf(event?.recurrence_rule);
-  const rooms = (where: number) =>
-    channelTree(guildId)
-      .flatMap((branch) => branch.channels)
-      .filter((one) => one.type === TYPES[where] && !one.temporary && mayHost(guildId, where, one));
+  const rooms = (where: number) => channelTree(guildId).flatMap((branch) => branch.channels).filter((one) => one.type === TYPES[where] && !one.temporary && mayHost(guildId, where, one));
   const places = [Where.VOICE, Where.STAGE, Where.ELSEWHERE].filter((where) => where === Where.ELSEWHERE || rooms(where).length);
   const first = {
     name: event?.name ?? "",
@@ -73,12 +59,7 @@ export function EventForm(props: {
   const [cover, setCover] = createSignal<string | null>();
   const [busy, setBusy] = createSignal(false);
   const [failure, setFailure] = createSignal<unknown>();
-  createEffect(
-    on(
-      () => ({ ...form }),
-      () => setFailure(),
-    ),
-  );
+  createEffect(on(() => ({ ...form }), () => setFailure()));
   const faults = () => Object.entries(failure() instanceof Refusal ? (failure() as Refusal).fields : {});
   const fault = (field: string) => faults().find(([path]) => path.startsWith(field))?.[1];
   const elsewhere = () => form.where === Where.ELSEWHERE;
@@ -110,21 +91,11 @@ export function EventForm(props: {
     setBusy(true);
     setFailure();
     try {
-      const place = {
-        entity_type: form.where,
-        channel_id: elsewhere() ? null : channelId(),
-        entity_metadata: elsewhere() ? { location: form.location } : null,
-      };
+      const place = { entity_type: form.where, channel_id: elsewhere() ? null : channelId(), entity_metadata: elsewhere() ? { location: form.location } : null };
       const edits = event ? changedFields(first, form) : form;
       const isMoved = "where" in edits || "location" in edits || (!elsewhere() && channelId() !== first.channel);
       const description = edits.description === undefined ? undefined : edits.description.trim() || null;
-      const body = {
-        name: edits.name,
-        description,
-        image: cover(),
-        ...(isMoved && (!running || elsewhere()) && place),
-        ...times(),
-      };
+      const body = { name: edits.name, description, image: cover(), ...(isMoved && (!running || elsewhere()) && place), ...times() };
       await (event ? changeEvent(event, body) : createEvent(guildId, body));
       props.onSaved();
     } catch (error) {
@@ -146,66 +117,23 @@ export function EventForm(props: {
         </Button>
       }
     >
-      <TextField
-        autofocus
-        required
-        label={dialogs.name}
-        placeholder={text.example}
-        maxlength="100"
-        value={form.name}
-        error={fault("name")}
-        onInput={(input) => set("name", input.currentTarget.value)}
-      />
+      <TextField autofocus required label={dialogs.name} placeholder={text.example} maxlength="100" value={form.name} error={fault("name")} onInput={(input) => set("name", input.currentTarget.value)} />
       {/* A running event keeps its channel, but an external location can still be corrected. */}
       <Show when={!running || elsewhere()}>
         <Show when={!running && places.length > 1}>
-          <Choice
-            label={text.where}
-            value={String(form.where)}
-            options={places.map((where) => [String(where), text.places[where]])}
-            onChange={(where) => set("where", Number(where))}
-          />
+          <Choice label={text.where} value={String(form.where)} options={places.map((where) => [String(where), text.places[where]])} onChange={(where) => set("where", Number(where))} />
         </Show>
         <Show
           when={elsewhere()}
-          fallback={
-            <SelectField
-              label={text.channel}
-              value={channelId()}
-              options={rooms(form.where).map((one) => [one.id, one.name ?? ""])}
-              onChange={(input) => set("channel", input.currentTarget.value)}
-            />
-          }
+          fallback={<SelectField label={text.channel} value={channelId()} options={rooms(form.where).map((one) => [one.id, one.name ?? ""])} onChange={(input) => set("channel", input.currentTarget.value)} />}
         >
-          <TextField
-            required
-            label={text.location}
-            placeholder={text.locationExample}
-            maxlength="100"
-            value={form.location}
-            error={fault("entity_metadata")}
-            onInput={(input) => set("location", input.currentTarget.value)}
-          />
+          <TextField required label={text.location} placeholder={text.locationExample} maxlength="100" value={form.location} error={fault("entity_metadata")} onInput={(input) => set("location", input.currentTarget.value)} />
         </Show>
       </Show>
       <StartField disabled={running} value={form.start} error={fault("scheduled_start")} onInput={moveStart} />
-      <EndField
-        required={elsewhere()}
-        start={form.start}
-        value={form.end}
-        error={fault("scheduled_end")}
-        onInput={(end) => set("end", end)}
-      />
+      <EndField required={elsewhere()} start={form.start} value={form.end} error={fault("scheduled_end")} onInput={(end) => set("end", end)} />
       <div class={`${pair.pair} ${styles.times}`}>
-        <SelectField
-          label={text.repeat}
-          value={form.rhythm}
-          options={rhythms
-            .filter((one) => one === form.rhythm || canStartOn(one, new Date(form.start), zone))
-            .map((one) => [one, describeRhythm(one, new Date(form.start), zone)])}
-          error={fault("recurrence_rule")}
-          onChange={(input) => set("rhythm", input.currentTarget.value as Rhythm)}
-        />
+        <SelectField label={text.repeat} value={form.rhythm} options={rhythms.filter((one) => one === form.rhythm || canStartOn(one, new Date(form.start), zone)).map((one) => [one, describeRhythm(one, new Date(form.start), zone)])} error={fault("recurrence_rule")} onChange={(input) => set("rhythm", input.currentTarget.value as Rhythm)} />
         <Show when={form.rhythm !== "never" && form.rhythm !== "custom"}>
           <SeriesEndField start={form.start} value={form.until} onInput={(until) => set("until", until)} />
         </Show>

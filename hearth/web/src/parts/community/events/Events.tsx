@@ -61,14 +61,7 @@ export function Events(props: {
   const open = () => list.find((one) => one.id === openId());
   const mayCreate = () => mayIn(guildId, "CREATE_EVENTS") || mayIn(guildId, "MANAGE_EVENTS");
   const card = (event: Planned, whole = false) => (
-    <EventCard
-      event={event}
-      whole={whole}
-      reload={reload}
-      onOpen={() => setOpenId(event.id)}
-      onEdit={() => setForm({ event })}
-      onLeave={props.onClose}
-    />
+    <EventCard event={event} whole={whole} reload={reload} onOpen={() => setOpenId(event.id)} onEdit={() => setForm({ event })} onLeave={props.onClose} />
   );
   return (
     <>
@@ -109,8 +102,7 @@ export function Events(props: {
             </p>
           </Show>
           <GradualFor
-            each={list}
-            step={20}
+            each={list} step={20}
             fallback={
               <div class={styles.none}>
                 <Icon name="calendar" size={40} />

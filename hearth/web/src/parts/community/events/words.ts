@@ -13,11 +13,9 @@ import { whyHeld } from "../../moderation/held.ts";
 export const whenOf = (date: Planned | Occurrence): string =>
   dayAndTime(Date.parse(date.scheduled_start_time), today(), Date.parse(date.scheduled_end_time ?? ""));
 
-export const placeOf = (event: Planned): string =>
-  event.entity_metadata?.location ?? channels[event.channel_id ?? ""]?.name ?? "";
+export const placeOf = (event: Planned): string => event.entity_metadata?.location ?? channels[event.channel_id ?? ""]?.name ?? "";
 
-export const iconOf = (event: Planned): IconName =>
-  event.entity_type === Where.STAGE ? "stage" : event.entity_type === Where.VOICE ? "volume" : "place";
+export const iconOf = (event: Planned): IconName => (event.entity_type === Where.STAGE ? "stage" : event.entity_type === Where.VOICE ? "volume" : "place");
 
 const ON_STAGE: Permission[] = ["MANAGE_CHANNELS", "MUTE_MEMBERS", "MOVE_MEMBERS"];
 
@@ -28,8 +26,7 @@ export function mayHost(guildId: string, where: number, channel: Channel | undef
   return there && (has("MANAGE_EVENTS") || (own && has("CREATE_EVENTS")));
 }
 
-export const mayChange = (event: Planned): boolean =>
-  mayHost(event.guild_id, event.entity_type, channels[event.channel_id ?? ""], event.creator_id === myId());
+export const mayChange = (event: Planned): boolean => mayHost(event.guild_id, event.entity_type, channels[event.channel_id ?? ""], event.creator_id === myId());
 
 /** Send the person's answer to an event. If they are held back, fail with that reason. */
 export async function answer(event: Planned, send: () => Promise<unknown>): Promise<void> {

@@ -3,13 +3,8 @@ import type { Permission } from "../../../core/guilds/permissions.ts";
 import { permissions as text } from "../../../i18n/permissions.ts";
 
 export const GROUPS: [group: string, permissions: Permission[]][] = [
-  [
-    text.groups.community,
-    [
-      "VIEW_CHANNEL",
-      "MANAGE_CHANNELS",
-      "MANAGE_ROLES",
-      "CREATE_GUILD_EXPRESSIONS",
+  [text.groups.community, [
+    "VIEW_CHANNEL", "MANAGE_CHANNELS", "MANAGE_ROLES", "CREATE_GUILD_EXPRESSIONS",
       "MANAGE_GUILD_EXPRESSIONS",
       "VIEW_AUDIT_LOG",
       "MANAGE_WEBHOOKS",
@@ -18,19 +13,11 @@ export const GROUPS: [group: string, permissions: Permission[]][] = [
       "MANAGE_EVENTS",
     ],
   ],
-  [
-    text.groups.members,
-    ["CREATE_INSTANT_INVITE", "CHANGE_NICKNAME", "MANAGE_NICKNAMES", "KICK_MEMBERS", "BAN_MEMBERS", "MODERATE_MEMBERS"],
-  ],
-  [
-    text.groups.text,
-    [
-      "SEND_MESSAGES",
-      "READ_MESSAGE_HISTORY",
-      "EMBED_LINKS",
-      "ATTACH_FILES",
-      "ADD_REACTIONS",
-      "USE_EXTERNAL_EMOJIS",
+  [text.groups.members, [
+    "CREATE_INSTANT_INVITE", "CHANGE_NICKNAME", "MANAGE_NICKNAMES", "KICK_MEMBERS", "BAN_MEMBERS", "MODERATE_MEMBERS",
+  ]],
+  [text.groups.text, [
+    "SEND_MESSAGES", "READ_MESSAGE_HISTORY", "EMBED_LINKS", "ATTACH_FILES", "ADD_REACTIONS", "USE_EXTERNAL_EMOJIS",
       "USE_EXTERNAL_STICKERS",
       "SEND_VOICE_MESSAGES",
       "MENTION_EVERYONE",
@@ -43,14 +30,8 @@ export const GROUPS: [group: string, permissions: Permission[]][] = [
     ],
   ],
   [text.groups.threads, ["SEND_MESSAGES_IN_THREADS", "CREATE_PUBLIC_THREADS", "CREATE_PRIVATE_THREADS", "MANAGE_THREADS"]],
-  [
-    text.groups.voice,
-    [
-      "CONNECT",
-      "SPEAK",
-      "STREAM",
-      "USE_SOUNDBOARD",
-      "USE_EXTERNAL_SOUNDS",
+  [text.groups.voice, [
+    "CONNECT", "SPEAK", "STREAM", "USE_SOUNDBOARD", "USE_EXTERNAL_SOUNDS",
       "USE_VAD",
       "PRIORITY_SPEAKER",
       "REQUEST_TO_SPEAK",

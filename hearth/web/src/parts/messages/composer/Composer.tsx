@@ -104,12 +104,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
   const id = props.channel.id;
   const text = () => draftOf(id);
   const inPanel = place().thread === id && !isCatchingUp();
-  const before = carried(inPanel ? "threadComposer" : "composer", (): Open => ({
-    id,
-    reply: replyingTo(id),
-    ping: ping(),
-    editing: editing(id),
-  }));
+  const before = carried(inPanel ? "threadComposer" : "composer", (): Open => ({ id, reply: replyingTo(id), ping: ping(), editing: editing(id) }));
   const ping = () => replyPings(id);
   if (before?.id === id) {
     setReplyingTo(id, before.reply, before.ping);
@@ -151,8 +146,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
 
   const canSendGifs = createMemo(() => canAttach() || may(channels[id], "EMBED_LINKS"));
   const hasStickers = createMemo(() => hasStickerPacks() || stickerGuilds(props.channel).length > 0);
-  const pickerTabs = () =>
-    (["emoji", canSendGifs() && "gifs", hasStickers() && "stickers"] as const).filter((tab) => tab !== false);
+  const pickerTabs = () => (["emoji", canSendGifs() && "gifs", hasStickers() && "stickers"] as const).filter((tab) => tab !== false);
   const pick = (tab: PickerTab, anchor: Element) => {
     setPickerTab(tab);
     setPickerAt(boxOf(anchor));
@@ -318,12 +312,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
             />
           </Suspense>
         </Show>
-        <div
-          ref={box}
-          class={styles.box}
-          data-stacked={isStacked() || undefined}
-          hidden={recording() || commandHooks()?.filling() || isReplacedByEdit(id)}
-        >
+        <div ref={box} class={styles.box} data-stacked={isStacked() || undefined} hidden={recording() || commandHooks()?.filling() || isReplacedByEdit(id)}>
           <Show when={canAttach()}>
             <input
               ref={picker}
@@ -381,50 +370,18 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
           </Show>
           {/* A phone has GIFs and stickers only as tabs of the emoji picker. */}
           <Show when={canSendGifs() && !small()}>
-            <IconButton
-              icon="gif"
-              label={gifs.label}
-              tip="above"
-              aria-keyshortcuts="Control+G"
-              onClick={(event) => pick("gifs", event.currentTarget)}
-            />
+            <IconButton icon="gif" label={gifs.label} tip="above" aria-keyshortcuts="Control+G" onClick={(event) => pick("gifs", event.currentTarget)} />
           </Show>
           <Show when={canAttach() && touch()}>
-            <IconButton
-              icon="photoCamera"
-              label={labels.addPhoto}
-              tip="above"
-              aria-haspopup="menu"
-              onClick={(event) => setPhotoMenuAt(below(event.currentTarget))}
-            />
+            <IconButton icon="photoCamera" label={labels.addPhoto} tip="above" aria-haspopup="menu" onClick={(event) => setPhotoMenuAt(below(event.currentTarget))} />
           </Show>
           <Show when={hasStickers() && !small()}>
-            <IconButton
-              icon="sticker"
-              label={composer.stickers}
-              tip="above"
-              onClick={(event) => pick("stickers", event.currentTarget)}
-            />
+            <IconButton icon="sticker" label={composer.stickers} tip="above" onClick={(event) => pick("stickers", event.currentTarget)} />
           </Show>
           <Show when={canPlan()}>
             <IconButton icon="clock" label={composer.later} tip="above" class={styles.clock} onClick={planText} />
           </Show>
-          <Show
-            when={canSpeak()}
-            fallback={
-              <IconButton
-                icon="send"
-                label={composer.send}
-                tip="above"
-                class={styles.send}
-                data-keeps-picker
-                disabled={!ready()}
-                onClick={submit}
-                onPointerDown={held}
-                onContextMenu={(event) => event.preventDefault()}
-              />
-            }
-          >
+          <Show when={canSpeak()} fallback={<IconButton icon="send" label={composer.send} tip="above" class={styles.send} data-keeps-picker disabled={!ready()} onClick={submit} onPointerDown={held} onContextMenu={(event) => event.preventDefault()} />}>
             <IconButton icon="mic" label={composer.record} tip="above" onClick={() => setRecording(true)} />
           </Show>
         </div>
@@ -433,9 +390,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
         {(at) => <Menu label={labels.add} at={at()} items={menuItems()} onClose={() => setMenuAt(undefined)} />}
       </Show>
       <Show when={photoMenuAt()}>
-        {(at) => (
-          <Menu label={labels.addPhoto} at={at()} items={photoItems(() => picker)} onClose={() => setPhotoMenuAt(undefined)} />
-        )}
+        {(at) => <Menu label={labels.addPhoto} at={at()} items={photoItems(() => picker)} onClose={() => setPhotoMenuAt(undefined)} />}
       </Show>
       <Show when={can() && pickerAt()} keyed>
         {(spot) => (

@@ -33,9 +33,7 @@ export function NewPoll(props: { channelId: Id; onClose: () => void }): JSX.Elem
   // The form is stored while it's open, so that it comes back after a reload.
   const storageKey = `poll.${myId()}.${props.channelId}`;
   const stored = read<{ form: PollForm; consent: boolean } | null>(storageKey, null);
-  const [form, setForm] = createStore<PollForm>(
-    stored?.form ?? { question: "", answers: [blank(), blank()], hours: 24, multiple: false },
-  );
+  const [form, setForm] = createStore<PollForm>(stored?.form ?? { question: "", answers: [blank(), blank()], hours: 24, multiple: false });
   const given = () => form.answers.filter((one) => one.text.trim() || one.emoji);
   const ready = () => form.question.trim() !== "" && (form.times ?? given()).length > 0;
   const sawNotice = watchNotice(props.channelId);
@@ -86,15 +84,7 @@ export function NewPoll(props: { channelId: Id; onClose: () => void }): JSX.Elem
         </Button>
       }
     >
-      <TextField
-        label={text.question}
-        maxlength="300"
-        dir="auto"
-        autocomplete="off"
-        value={form.question}
-        onInput={(event) => setForm("question", event.currentTarget.value)}
-        onKeyDown={(event) => next(event, -1)}
-      />
+      <TextField label={text.question} maxlength="300" dir="auto" autocomplete="off" value={form.question} onInput={(event) => setForm("question", event.currentTarget.value)} onKeyDown={(event) => next(event, -1)} />
       <Choice
         label={text.kind}
         value={form.times ? "times" : "text"}
@@ -120,12 +110,7 @@ export function NewPoll(props: { channelId: Id; onClose: () => void }): JSX.Elem
                 onInput={(event) => setForm("answers", index(), "text", event.currentTarget.value)}
                 onKeyDown={(event) => next(event, index())}
               />
-              <EmojiButton
-                name={text.answer({ number: index() + 1 })}
-                guildId={channels[props.channelId]?.guild_id}
-                emoji={answer.emoji}
-                onChange={(emoji) => setForm("answers", index(), { emoji })}
-              />
+              <EmojiButton name={text.answer({ number: index() + 1 })} guildId={channels[props.channelId]?.guild_id} emoji={answer.emoji} onChange={(emoji) => setForm("answers", index(), { emoji })} />
               <Show when={form.answers.length > 2}>
                 <IconButton icon="close" label={text.remove({ number: index() + 1 })} onClick={() => remove(index())} />
               </Show>
@@ -140,12 +125,7 @@ export function NewPoll(props: { channelId: Id; onClose: () => void }): JSX.Elem
           </div>
         </Show>
       </div>
-      <Presets
-        label={text.duration}
-        options={HOURS.map((one) => [String(one), span(one * 3600)])}
-        value={String(form.hours)}
-        onChange={(value) => setForm("hours", Number(value))}
-      />
+      <Presets label={text.duration} options={HOURS.map((one) => [String(one), span(one * 3600)])} value={String(form.hours)} onChange={(value) => setForm("hours", Number(value))} />
       <Switch label={text.multiple} checked={form.multiple} onChange={(on) => setForm("multiple", on)} />
       <Suspense>
         <SpeakerLine channelId={props.channelId} speech={speechIn(props.channelId)} />

@@ -18,20 +18,11 @@ export default function Result(props: { message: Message }): JSX.Element {
     if (voters) return won() && voters > 1 ? text.result.wonPeople({ votes, count: voters }) : text.people({ count: voters });
     return won() ? text.result.won({ votes, count: total() }) : text.votes({ count: total() });
   };
-  const view = () =>
-    jumpTo({ id: props.message.message_reference?.message_id ?? props.message.id, channel_id: props.message.channel_id });
+  const view = () => jumpTo({ id: props.message.message_reference?.message_id ?? props.message.id, channel_id: props.message.channel_id });
   return (
     <div class={styles.result}>
       <Show when={field("victor_answer_emoji_name")}>
-        {(name) => (
-          <EmojiImage
-            emoji={{
-              id: field("victor_answer_emoji_id") ?? null,
-              name: name(),
-              animated: field("victor_answer_emoji_animated") === "true",
-            }}
-          />
-        )}
+        {(name) => <EmojiImage emoji={{ id: field("victor_answer_emoji_id") ?? null, name: name(), animated: field("victor_answer_emoji_animated") === "true" }} />}
       </Show>
       <p>
         <b dir="auto">

@@ -27,9 +27,7 @@ const NOT_VOTED = 0;
 export function Voters(props: { message: Message; onClose: () => void }): JSX.Element {
   const answers = () => props.message.poll?.answers ?? [];
   const countOf = (id: number) => props.message.poll?.results?.answer_counts.find((one) => one.id === id)?.count ?? 0;
-  const [chosen, setChosen] = createSignal(
-    answers().reduce((best, one) => (countOf(one.answer_id) > countOf(best) ? one.answer_id : best), 1),
-  );
+  const [chosen, setChosen] = createSignal(answers().reduce((best, one) => (countOf(one.answer_id) > countOf(best) ? one.answer_id : best), 1));
   const [people, setPeople] = createSignal<User[] | null>();
   const guildId = () => channels[props.message.channel_id]?.guild_id;
   const report = createLoadReporter();
@@ -44,11 +42,7 @@ export function Voters(props: { message: Message; onClose: () => void }): JSX.El
       if (!isTransient(error)) say(reasonOf(error), true);
     }
   };
-  const counts = createMemo(() =>
-    answers()
-      .map((one) => countOf(one.answer_id))
-      .join(),
-  );
+  const counts = createMemo(() => answers().map((one) => countOf(one.answer_id)).join());
   createEffect(on([chosen, calm(counts, RELOAD_MS)], () => void load()));
   const options = (): [string, string][] => [
     ...answers().map(({ answer_id: id, poll_media: media }): [string, string] => [
@@ -64,12 +58,7 @@ export function Voters(props: { message: Message; onClose: () => void }): JSX.El
   };
   return (
     <Dialog title={text.voters.title} intro={<EmojiText text={props.message.poll?.question.text} />} onClose={props.onClose}>
-      <SelectField
-        label={text.voters.answer}
-        options={options()}
-        value={String(chosen())}
-        onChange={(event) => (setPeople(), setChosen(Number(event.currentTarget.value)))}
-      />
+      <SelectField label={text.voters.answer} options={options()} value={String(chosen())} onChange={(event) => (setPeople(), setChosen(Number(event.currentTarget.value)))} />
       <ul class={styles.people} aria-busy={people() === undefined} tabindex="0" aria-label={text.voters.title}>
         <For each={people()} fallback={<li class="soft">{emptyNote()}</li>}>
           {(user) => (

@@ -51,11 +51,7 @@ export function Install({ application }: Page): JSX.Element {
             <For each={list.filter((one) => !(P[one] & HEARTH_ONLY))}>
               {(permission) => (
                 <label title={hintOf(permission)}>
-                  <input
-                    type="checkbox"
-                    checked={(bits() & P[permission]) !== 0n}
-                    onChange={() => chosen.set(String(bits() ^ P[permission]))}
-                  />
+                  <input type="checkbox" checked={(bits() & P[permission]) !== 0n} onChange={() => chosen.set(String(bits() ^ P[permission]))} />
                   {wordsOf(permission)}
                 </label>
               )}

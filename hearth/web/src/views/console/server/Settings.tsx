@@ -24,17 +24,7 @@ const PARTS: [keyof typeof text.parts, Name[]][] = [
     ],
   ],
   ["content", ["limits.message_length", "limits.emojis", "limits.stickers", "limits.sounds"]],
-  [
-    "files",
-    [
-      "media.file_bytes",
-      "media.user_bytes_per_hour",
-      "media.user_bytes",
-      "media.guild_bytes",
-      "media.allowed_types",
-      "media.denied_types",
-    ],
-  ],
+  ["files", ["media.file_bytes", "media.user_bytes_per_hour", "media.user_bytes", "media.guild_bytes", "media.allowed_types", "media.denied_types"]],
   ["bots", ["applications.creators", "applications.per_person", "interactions.answer_seconds", "limits.scale"]],
   ["previews", ["previews.enabled", "previews.refused_domains"]],
   ["gifs", ["gifs.provider", "gifs.rating", "gifs.client_key", "gifs.api_key"]],
@@ -57,17 +47,12 @@ function GifKeyLinks(): JSX.Element {
 export default function Settings(props: { rest: string[] }): JSX.Element {
   const settings = createSettings();
   const proxiesGifs = () => settings.value()?.["gifs.api_key"].value && !settings.value()?.["gifs.client_key"].value;
-  const reach = (part: string, element: HTMLElement) =>
-    onMount(() => !narrow() && part === props.rest[0] && element.scrollIntoView());
+  const reach = (part: string, element: HTMLElement) => onMount(() => !narrow() && part === props.rest[0] && element.scrollIntoView());
   const title = consoleFrame.names.settings;
   /** On a phone, each part is a page. The others are only hidden, so they keep their unsaved changes. */
   const isSubpage = () => narrow() && PARTS.some(([part]) => part === props.rest[0]);
   return (
-    <Page
-      title={title}
-      intro={!isSubpage() && text.intro}
-      back={isSubpage() ? ["/console/settings", consoleFrame.title] : undefined}
-    >
+    <Page title={title} intro={!isSubpage() && text.intro} back={isSubpage() ? ["/console/settings", consoleFrame.title] : undefined}>
       <Show when={narrow() && !isSubpage()}>
         <PageList label={title} rows={PARTS.map(([part]) => ({ name: text.parts[part], href: `/console/settings/${part}` }))} />
       </Show>
@@ -75,17 +60,8 @@ export default function Settings(props: { rest: string[] }): JSX.Element {
         {() => (
           <For each={PARTS}>
             {([part, names]) => (
-              <div
-                ref={(element) => reach(part, element)}
-                hidden={narrow() && part !== props.rest[0]}
-                data-path={`/console/settings/${part}`}
-              >
-                <SettingsForm
-                  settings={settings}
-                  title={text.parts[part]}
-                  intro={part === "gifs" && proxiesGifs() ? text.gifProxy : undefined}
-                  names={names}
-                >
+              <div ref={(element) => reach(part, element)} hidden={narrow() && part !== props.rest[0]} data-path={`/console/settings/${part}`}>
+                <SettingsForm settings={settings} title={text.parts[part]} intro={part === "gifs" && proxiesGifs() ? text.gifProxy : undefined} names={names}>
                   {part === "gifs" && <GifKeyLinks />}
                 </SettingsForm>
               </div>

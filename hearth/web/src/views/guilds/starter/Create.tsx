@@ -47,19 +47,9 @@ export function Create(props: { settingUp: boolean; onCreated: (guildId: Id) => 
     );
   });
   protectText(() => Boolean(name().trim()) && !busy());
-  const moving = () => (
-    <a href="/console/imports" onClick={follow}>
-      {text.movingLink}
-    </a>
-  );
+  const moving = () => <a href="/console/imports" onClick={follow}>{text.movingLink}</a>;
   return (
-    <Page
-      step={props.settingUp ? 2 : undefined}
-      class={styles.card}
-      title={text.title}
-      intro={text.intro}
-      onSubmit={() => void send()}
-    >
+    <Page step={props.settingUp ? 2 : undefined} class={styles.card} title={text.title} intro={text.intro} onSubmit={() => void send()}>
       <div class={styles.columns}>
         <div class={styles.fields}>
           <TextField
@@ -73,37 +63,16 @@ export function Create(props: { settingUp: boolean; onCreated: (guildId: Id) => 
           <ImagePicker square label={text.icon} present={icon() !== null} onChoose={setIcon}>
             <Avatar id="1" name={name() || text.unnamed} src={icon() ?? undefined} size={48} square />
           </ImagePicker>
-          <Cards
-            label={text.start}
-            value={set()}
-            options={SET_NAMES.map((value) => ({ value, ...text.sets[value] }))}
-            onChange={setSet}
-          />
+          <Cards label={text.start} value={set()} options={SET_NAMES.map((value) => ({ value, ...text.sets[value] }))} onChange={setSet} />
           <details class={styles.edit}>
             <summary>{text.edit}</summary>
-            <List
-              words={text.channels}
-              rows={starter().channels}
-              kinds={CHANNEL_KINDS.map((kind) => [kind, text.channelKinds[kind]])}
-              first="text"
-            />
-            <List
-              words={text.roles}
-              rows={starter().roles}
-              kinds={ROLE_KINDS.map((kind) => [kind, text.roleKinds[kind]])}
-              first="label"
-            />
+            <List words={text.channels} rows={starter().channels} kinds={CHANNEL_KINDS.map((kind) => [kind, text.channelKinds[kind]])} first="text" />
+            <List words={text.roles} rows={starter().roles} kinds={ROLE_KINDS.map((kind) => [kind, text.roleKinds[kind]])} first="label" />
           </details>
         </div>
         <Preview name={name().trim() || text.unnamed} icon={icon()} starter={starter()} />
       </div>
-      <Show when={enterable() ? error() : text.noEntrance}>
-        {(words) => (
-          <p class="bad" role="alert">
-            {words()}
-          </p>
-        )}
-      </Show>
+      <Show when={enterable() ? error() : text.noEntrance}>{(words) => <p class="bad" role="alert">{words()}</p>}</Show>
       <div class={styles.actions}>
         <Button type="submit" kind="primary" wide busy={busy()} disabled={name().trim().length < 2 || !enterable()}>
           {text.action}
@@ -115,15 +84,7 @@ export function Create(props: { settingUp: boolean; onCreated: (guildId: Id) => 
       <Show when={session.me?.operator}>
         <p class={setup.foot}>{text.moving({ link: moving() })}</p>
         <Show when={props.settingUp || !guildList().length}>
-          <p class={setup.foot}>
-            {text.restore({
-              link: (
-                <a href="/console/backups" onClick={follow}>
-                  {text.restoreLink}
-                </a>
-              ),
-            })}
-          </p>
+          <p class={setup.foot}>{text.restore({ link: <a href="/console/backups" onClick={follow}>{text.restoreLink}</a> })}</p>
         </Show>
       </Show>
     </Page>
@@ -131,12 +92,7 @@ export function Create(props: { settingUp: boolean; onCreated: (guildId: Id) => 
 }
 
 /** The editor of channels or roles. It changes `rows` in place; `first` is the kind of a new row. */
-function List<Kind extends string>(props: {
-  words: typeof text.channels;
-  rows: Named<Kind>[];
-  kinds: [Kind, string][];
-  first: Kind;
-}): JSX.Element {
+function List<Kind extends string>(props: { words: typeof text.channels; rows: Named<Kind>[]; kinds: [Kind, string][]; first: Kind }): JSX.Element {
   let list!: HTMLFieldSetElement;
   let adder!: HTMLButtonElement;
   const add = () => {
@@ -163,13 +119,7 @@ function List<Kind extends string>(props: {
               // Enter must not create the community in the middle of the editing.
               onKeyDown={(event) => event.key === "Enter" && event.preventDefault()}
             />
-            <SelectField
-              plain
-              label={props.words.kind({ number: at() + 1 })}
-              value={row.kind}
-              options={props.kinds}
-              onChange={(event) => (row.kind = event.currentTarget.value as Kind)}
-            />
+            <SelectField plain label={props.words.kind({ number: at() + 1 })} value={row.kind} options={props.kinds} onChange={(event) => (row.kind = event.currentTarget.value as Kind)} />
             <IconButton icon="close" size={18} label={props.words.remove({ number: at() + 1 })} onClick={() => remove(at())} />
           </div>
         )}
