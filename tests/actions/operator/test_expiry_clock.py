@@ -45,7 +45,7 @@ OTHER_JOBS = {
         "account-purges", "ban-sweeps", "channel-purges", "direct-uploads", "copy-cleanup",
         "character-erasure",
     ],
-    "counts uptime": ["trim-journal", "temporary-members", "temporary-channels"],
+    "counts uptime": ["trim-journal", "temporary-members", "temporary-channels", "guests"],
     "must be punctual, and keeps the content": [
         "polls", "threads", "reminders", "scheduled-messages",
     ],

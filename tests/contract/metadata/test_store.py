@@ -838,9 +838,8 @@ async def test_totals_and_lists(populated: SqlMetadataStore, store: SqlMetadataS
     assert (totals.files, totals.file_bytes) == (len(files), sum(file.size for file in files))
     (guild,) = await populated.guilds_after(GUILD - 1, 1)
     assert guild.id == GUILD
-    assert guild.members == len(
-        [item for item in ENTITIES if isinstance(item, Member) and item.guild_id == GUILD]
-    )
+    members = [item for item in ENTITIES if isinstance(item, Member) and item.guild_id == GUILD]
+    assert guild.members == sum(not member.is_guest for member in members)
     users = await populated.accounts_after(0, 1000, bots=False)
     assert len(users) == totals.users
     assert [item.id for item in users] == sorted(item.id for item in users)

@@ -508,8 +508,8 @@ async def test_a_remote_token_works_only_on_the_routes_for_remotes(app: RoleMatr
     await player.put("/voice/remote-status", status)
     assert (await nobody.post("/voice/remote-status", {"token": token})).body == status
     for operation in (OPERATIONS[name] for name in REST):
-        if issubclass(operation.scope, PublicScope):
-            continue
+        if issubclass(operation.scope, PublicScope) or operation.name == "download_calendar":
+            continue  # They ignore the header.
         path = re.sub(r"{\w+}", str(app.guild), operation.path)
         headers = {"Authorization": f"Bearer {token}" if operation.oauth else token}
         response = await nobody.call(operation.method, path, headers=headers)

@@ -6,6 +6,9 @@ A key is a regular expression for the first words of "OPERATION FIELD SOURCE KIN
 
 NOT_SWEPT = {
     r"download_character_avatar .*": "It needs a website. `test_characters.py` tries a foreign ID.",
+    r"\w+ body\S*.character_id": (
+        "It is looked up in the caller's own list, which `test_characters.py` tries."
+    ),
     r"\w+ query.(before|after|min_id|max_id)": "A cursor is only compared.",
     r"update_message body.page_version_id": "It is only compared with the page's own version.",
     r"ack_my_notices body.last_id": "It is only compared with the caller's own notices.",

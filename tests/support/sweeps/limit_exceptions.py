@@ -24,6 +24,7 @@ UNTRIED = {
     ),
     r"imports.convert_messages _build_character .*": "It shortens an imported name.",
     r"threads.contact .*": "`test_contact.py` tries it, with its refusal.",
+    r".* MAX_GUEST_PAGES": "It ends the reading of more pages, and rejects nothing.",
     r"users.guests.knocks .*": "`test_knocks.py` tries it, with its refusal.",
     r"voice.voice_rooms .*": "`test_voice_rooms.py` tries it, with its refusal.",
     r".* MAX_CALENDAR_DATES": "It shortens a list. `test_calendars.py` reaches it.",

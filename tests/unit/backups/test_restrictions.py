@@ -665,6 +665,7 @@ def test_unreadable_data_blocks_no_restore(restore: Restore, tmp_path: Path) -> 
 
 SETTING_VALUES: dict[str, tuple[Any, Any]] = {
     "registration.mode": ("open", "closed"),
+    "registration.guests": ("on", "off"),
     "communities.creators": ("everyone", "operators"),
     "applications.creators": ("operators", "nobody"),
     "applications.per_person": (20, 1),
