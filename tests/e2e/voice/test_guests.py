@@ -25,6 +25,11 @@ STORED = """async () => [
 GUEST_NOISE = """sessionStorage['hearth.voice.noise'] = '"browser"'"""
 """Avoids strong noise suppression, which removes tones, on a guest's page."""
 
+REPORT_PASSWORD_FIELD = """new MutationObserver(() => {
+  if (!location.pathname.startsWith('/invite/')) return;
+  if (document.querySelector('[type=password]')) console.error('A guest is asked for a password');
+}).observe(document, { childList: true, subtree: true })"""
+
 
 def button(scope: Page | Locator, name: str) -> Locator:
     return scope.get_by_role("button", name=name, exact=True)
@@ -35,6 +40,7 @@ async def shows(user: Speaker, title: str) -> None:
 
 
 async def knock(visitor: Speaker, name: str) -> None:
+    await shows(visitor, "Join General")
     await visitor.page.evaluate(GUEST_NOISE)
     await visitor.page.reload()
     await visitor.page.get_by_label("Your name").fill(name)
@@ -49,8 +55,8 @@ async def answer(host: Speaker, name: str, label: str) -> None:
 
 async def create_link(host: Speaker, eye: Inspector) -> str:
     page = host.page
-    await page.get_by_role("link", name="General, voice").click(button="right")
-    await page.get_by_role("menuitem", name="Invite people").click()
+    await host.join("General")
+    await button(page, "Invite people").click()
     async with page.expect_response(lambda reply: '"flags":1' in (reply.request.post_data or "")):
         await page.get_by_role("radio", name="Guest").check()
     field = page.get_by_role("textbox", name="Link", exact=True)
@@ -58,6 +64,7 @@ async def create_link(host: Speaker, eye: Inspector) -> str:
     await eye.look(page, "guest link")
     link = await field.input_value()
     await page.keyboard.press("Escape")
+    await host.leave()
     return link
 
 
@@ -66,6 +73,7 @@ async def wait_and_enter(visitor: Speaker, ann: Speaker, eye: Inspector) -> None
     await eye.look(visitor.page, "lobby")
     await knock(visitor, "Maya")
     await shows(visitor, "Nobody is in the call yet")
+    await expect(visitor.page.get_by_role("meter")).to_have_attribute("data-loud", "")
     await eye.look(visitor.page, "empty call")
     await ann.join("General")
     await shows(visitor, "Waiting to be let in")
@@ -76,6 +84,10 @@ async def wait_and_enter(visitor: Speaker, ann: Speaker, eye: Inspector) -> None
     await eye.look(ann.page, "knock")
     await answer(ann, "Maya", "Let in")
     await button(ann.page, "Close settings").click()
+    await visitor.is_in()
+    # The guest hasn't written yet, so only their voice state can name them.
+    await ann.page.reload()
+    await ann.is_in()
     await ann.hears(660)
     await visitor.hears(440)
     await shared_code(ann, visitor)
@@ -151,6 +163,7 @@ async def test_a_visitor_on_a_phone(
         "response", lambda reply: refused.append(reply) if reply.status >= 400 else None
     )
     await visitor.page.add_init_script(f"({MEDIA})(660)")
+    await visitor.page.add_init_script(REPORT_PASSWORD_FIELD)
     await visitor.page.goto(link)
     await wait_and_enter(visitor, ann, eye)
     await chat_and_choose_devices(visitor, ann, eye)
@@ -164,8 +177,7 @@ async def test_a_visitor_on_a_phone(
     await ann.hears()
     await visitor.page.reload()
     await shows(visitor, "You were removed from the call")
-    # The invite's page opens the database for uploads, which a guest can't fill.
-    assert await visitor.page.evaluate(STORED) in ([], ["hearth-files"])
+    assert await visitor.page.evaluate(STORED) == []
     await eye.look(visitor.page, "removed")
 
     await button(visitor.page, "Ask to join again").tap()
@@ -173,7 +185,7 @@ async def test_a_visitor_on_a_phone(
     await answer(ann, "Maya", "Deny")
     await shows(visitor, "You weren't let in")
     await button(visitor.page, "Ask to join again").tap()
-    await knock(visitor, "Maya")
+    await button(visitor.page, "Ask to join").tap()
     await answer(ann, "Maya", "Let in")
     await visitor.is_in()
     invite = (await owner.post(f"/channels/{channels[0]}/invites", {})).body["code"]
@@ -197,7 +209,6 @@ async def test_an_account_keeps_its_session(
     server.admin_call("create_user", {"username": "cat", "password": PASSWORD})
     cat = await Speaker.come(browser, server, "cat", 0, path="/channels/@me")
     await cat.page.goto(f"{server.url}/invite/{code}")
-    await shows(cat, "Join General")
     await knock(cat, "Catherine")
     await expect(cat.page.get_by_text("You can still join and listen.")).to_be_visible()
     await answer(ann, "Catherine", "Let in")

@@ -74,11 +74,23 @@ export function setTemporaryStatuses(view: string, presences: Presence[]): void 
 
 export const dropTemporaryStatuses = (view: string): void => setTemporary(view, undefined);
 
+interface GuildUsers {
+  members?: { user: User }[];
+  voice_states?: { member?: { user: User } }[];
+  presences?: Presence[];
+}
+
+/** Store a guild's users. Its guests come only with their voice states. */
+function learnGuild(guild: GuildUsers): void {
+  for (const member of guild.members ?? []) learn(member.user);
+  for (const state of guild.voice_states ?? []) learn(state.member?.user);
+}
+
 interface Ready {
   user: User;
   users?: User[];
   presences?: Presence[];
-  guilds: { members?: { user: User }[]; presences?: Presence[] }[];
+  guilds: GuildUsers[];
   private_channels: { recipients?: User[] }[];
   relationships?: { user?: User }[];
   sessions?: { status?: Status }[];
@@ -89,12 +101,12 @@ export const reducers: Reducers = {
     for (const user of [d.user, ...(d.users ?? [])]) learn(user);
     for (const channel of d.private_channels) channel.recipients?.forEach(learn);
     for (const relationship of d.relationships ?? []) learn(relationship.user);
-    for (const guild of d.guilds) for (const member of guild.members ?? []) learn(member.user);
+    d.guilds.forEach(learnGuild);
     const own = { user: { id: d.user.id }, status: d.sessions?.at(-1)?.status ?? "online" };
     setStatuses(replacing(statuses, [own, ...(d.presences ?? []), ...d.guilds.flatMap((guild) => guild.presences ?? [])]));
   },
-  GUILD_CREATE(d: { members?: { user: User }[]; presences?: Presence[] }) {
-    for (const member of d.members ?? []) learn(member.user);
+  GUILD_CREATE(d: GuildUsers) {
+    learnGuild(d);
     for (const presence of d.presences ?? []) setStatus(presence.user.id, presence.status, presence.activities);
   },
   PRESENCE_UPDATE(d: Presence) {

@@ -10,7 +10,8 @@ import { Button } from "../../ui/Button.tsx";
 import { Icon } from "../../ui/Icon.tsx";
 import { follow } from "../../ui/router.ts";
 import entry from "../users/auth/Entry.module.css";
-import meter from "./VoiceSettings.module.css";
+import { AUDIBLE_DB, LevelMeter } from "./LevelMeter.tsx";
+import { LOWEST_DB } from "../../store/voice/voiceDevice.ts";
 import styles from "./VoiceCheck.module.css";
 import { createDeviceTest } from "../../parts/voice/deviceTest.ts";
 import { LegalLinks } from "../../parts/shell/LegalLinks.tsx";
@@ -23,9 +24,6 @@ interface Result {
   text: string;
   way?: string;
 }
-
-const QUIETEST = -80;
-const AUDIBLE = -50;
 
 export default function VoiceCheck(): JSX.Element {
   document.title = text.title;
@@ -55,10 +53,10 @@ export default function VoiceCheck(): JSX.Element {
       // Any sound proves that the device works, so this needs no strong noise suppression.
       const isRunning = await microphoneTest.start(() => tryMicrophone((db) => {
         setLevel(db);
-        if (db > AUDIBLE) setMic({ state: "ok", text: text.microphone.heard });
+        if (db > AUDIBLE_DB) setMic({ state: "ok", text: text.microphone.heard });
       }, false, "browser"));
       if (!isRunning) return;
-      setLevel(QUIETEST);
+      setLevel(LOWEST_DB);
       setMic({ state: "warn", ...text.microphone.open });
     } catch (error) {
       const failure = (error as { failure?: { text: string; way: string } }).failure;
@@ -114,9 +112,7 @@ export default function VoiceCheck(): JSX.Element {
           </Show>
           <Row state={mic().state} title={text.microphone.title} text={mic().text} way={mic().way}>
             <Show when={level() !== null}>
-              <div class={meter.meter} role="meter" aria-label={text.microphone.level} aria-valuemin={QUIETEST} aria-valuemax={0} aria-valuenow={Math.round(level() ?? QUIETEST)} data-loud={(level() ?? QUIETEST) > AUDIBLE ? "" : undefined}>
-                <span style={{ width: `${Math.max(0, Math.min(100, (((level() ?? QUIETEST) - QUIETEST) / -QUIETEST) * 100))}%` }} />
-              </div>
+              <LevelMeter label={text.microphone.level} db={level() ?? LOWEST_DB} />
             </Show>
           </Row>
         </ul>

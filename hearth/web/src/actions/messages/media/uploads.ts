@@ -16,6 +16,7 @@ import {
   uploadsIn,
 } from "../../../store/messages/uploads.ts";
 import { originalPhotos, setOriginalPhotos } from "../../../store/shell/prefs.ts";
+import { token } from "../../../store/users/session.ts";
 import { isMobile, transferFile } from "./transfer.ts";
 import { isGuestPage } from "../../../core/shell/storage.ts";
 
@@ -57,7 +58,8 @@ createRoot(() => {
     });
   });
 });
-if (!isGuestPage) void dropFiles((key) => deviceNow() - nonceMs(key) > KEPT_MS && !isQueuedFile(key));
+// Looking creates the database, which a visitor without an account would be left with.
+if (token() && !isGuestPage) void dropFiles((key) => deviceNow() - nonceMs(key) > KEPT_MS && !isQueuedFile(key));
 
 /** Put files into a channel's composer and upload them; return how many exceed the limit of a message. */
 export function attach(channelId: Id, files: Iterable<File>): number {

@@ -148,7 +148,14 @@ export default function Room(props: { channel: Channel; strip?: boolean }): JSX.
         <div class={styles.foot} data-idle={(idle() && immersive()) || undefined}>
           <Show when={!props.strip && !stage() && !immersive()}>
             <p>
-              <Show when={own.phase === "connected" && users().length === 1}>{text.alone} </Show>
+              <Show when={own.phase === "connected" && users().length === 1}>
+                {text.alone}{" "}
+                <Show when={props.channel.guild_id && may(props.channel, "CREATE_INSTANT_INVITE")}>
+                  <Button kind="quiet" icon="mail" aria-haspopup="dialog" onClick={() => openDialog({ kind: "invite", channelId: props.channel.id })}>
+                    {shell.channels.invite}
+                  </Button>
+                </Show>
+              </Show>
               <Show when={managesRoom(props.channel)}>
                 <Button kind="quiet" icon={props.channel.temporary?.locked ? "lock" : "pencil"} aria-haspopup="dialog" onClick={() => openDialog({ kind: "voiceRoom", channelId: props.channel.id })}>
                   {shell.channels.roomSettings}

@@ -31,6 +31,7 @@ import { createResource } from "../../../ui/loading/resource.ts";
 import { REVIEW_PATH } from "../../../parts/users/securing.ts";
 import { SecondFactorField } from "../../../parts/users/SecondFactorField.tsx";
 import { LegalLinks } from "../../../parts/shell/LegalLinks.tsx";
+import { Placeholder } from "../../../parts/shell/LoadStatus.tsx";
 import { serverName } from "../../../store/shell/identity.ts";
 
 export type Kind = "login" | "register" | "claim" | "invite" | "reset";
@@ -400,8 +401,14 @@ function Form(props: { kind: Kind; code: string; onRecoveryKey: (key: string) =>
     </main>
   );
   return (
-    <Show when={conflict()} fallback={page()}>
-      {(reason) => <AlreadyLoggedIn intro={reason()} />}
-    </Show>
+    <Switch fallback={page()}>
+      <Match when={conflict()}>{(reason) => <AlreadyLoggedIn intro={reason()} />}</Match>
+      {/* The invite may be a guest link, which must not ask for an account even for a moment. */}
+      <Match when={invited() && !invite()}>
+        <main class="splash">
+          <Placeholder />
+        </main>
+      </Match>
+    </Switch>
   );
 }

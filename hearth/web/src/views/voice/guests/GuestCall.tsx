@@ -60,7 +60,7 @@ export function GuestCall(props: { channel: Channel; onStay: () => void }): JSX.
           </Button>
         </Show>
         <IconButton
-          icon="chat"
+          icon={chatting() && narrow() ? "close" : "chat"}
           label={chatLabel()}
           pressed={chatting()}
           data-news={hasNews() || undefined}

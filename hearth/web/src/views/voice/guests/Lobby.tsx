@@ -9,15 +9,17 @@ import { isGuestLink } from "../../../core/api/types.ts";
 import { common } from "../../../i18n/common.ts";
 import { guests as text } from "../../../i18n/guests.ts";
 import { createDeviceTest } from "../../../parts/voice/deviceTest.ts";
-import { remembered } from "../../../store/shell/kept.ts";
 import { LOWEST_DB } from "../../../store/voice/voiceDevice.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { TextField } from "../../../ui/Field.tsx";
+import { Icon } from "../../../ui/Icon.tsx";
 import { createResource } from "../../../ui/loading/resource.ts";
 import { Card } from "../../users/auth/Card.tsx";
+import { LevelMeter } from "../LevelMeter.tsx";
 import styles from "./Guest.module.css";
 
-const [name, setName] = remembered("guestName", "");
+/** Kept in memory, so that it is still there for another knock after the visit's storage is cleared. */
+const [name, setName] = createSignal(visit()?.name ?? "");
 
 async function loadLink(code: string) {
   try {
@@ -115,7 +117,10 @@ function createMicrophoneCheck(): { start: () => Promise<void>; View: () => JSX.
           </Button>
         }
       >
-        <meter min={LOWEST_DB} max={0} value={level()} aria-label={text.microphone.check} />
+        <div class={styles.level}>
+          <Icon name="mic" />
+          <LevelMeter label={text.microphone.check} db={level() ?? LOWEST_DB} />
+        </div>
         <p class="soft small">{text.microphone.hint}</p>
       </Show>
       <Show when={failure()}>
