@@ -131,7 +131,8 @@ async def stay_as_member(visitor: Speaker, ann: Speaker, eye: Inspector, invite:
     await visitor.is_in()
     await ann.hears(660)
     await expect(ann.voice("General", "Maya")).to_be_visible()
-    await expect(ann.page.get_by_text("Guest", exact=True)).to_have_count(0)
+    # The message of the earlier visit, whose guest was removed, keeps its tag.
+    await expect(ann.voice("General", "Maya").get_by_text("Guest", exact=True)).to_have_count(0)
 
 
 async def watch_a_poll(visitor: Speaker, owner: Client, channel_id: str) -> None:
