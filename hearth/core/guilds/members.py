@@ -7,7 +7,7 @@ from typing import Annotated, Final
 from msgspec import UNSET, Meta, Struct, UnsetType
 
 from hearth.core.guilds.display_names import name_limits
-from hearth.core.ids import raw_id
+from hearth.core.ids import first_id
 from hearth.core.serialization import (
     Bits,
     Form,
@@ -77,7 +77,7 @@ class Member(Struct, frozen=True, gc=False, kw_only=True):
     @property
     def first_message_id(self) -> int:
         """The lowest ID that a guest may read. IDs can be ahead of the clock, so theirs counts."""
-        return max(self.user_id, raw_id(self.joined_at_ms))
+        return max(self.user_id, first_id(self.joined_at_ms))
 
     @property
     def public_flags(self) -> int:

@@ -1,4 +1,4 @@
-// Who is offered to remove a guest. The server checks it again.
+// Decides whether the user may remove a guest. The server checks it again.
 import { removeGuest } from "../../actions/voice/guests/host.ts";
 import type { Id } from "../../core/api/types.ts";
 import { isGuestPage } from "../../core/shell/storage.ts";

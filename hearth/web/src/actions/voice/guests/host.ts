@@ -1,4 +1,4 @@
-// What the people in a call do about its guests.
+// Admits, denies and removes the guests of a call.
 import { request } from "../../../api/client.ts";
 import { Refusal } from "../../../core/api/refusal.ts";
 import type { Id } from "../../../core/api/types.ts";
