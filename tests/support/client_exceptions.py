@@ -75,6 +75,7 @@ FIELD_SOURCES = {
     "core/bots/commandValues.ts": "create_interaction",
     "core/community/planned.ts": _EVENTS,
     "core/guilds/channels/privacy.ts": "dry_run_permissions",
+    "core/messages/editor/shorthand.ts": "create_message create_thread",
     "core/guilds/folders.ts": "update_user_settings",
     "core/messages/gifs/gif.ts": "add_favorite_gif add_recent_gif",
     "core/messages/media/crop.ts": "convert_image",

@@ -394,6 +394,7 @@ def test_only_known_code_issues_tokens_on_an_sso_only_server():
     } == {
         *("login", "registration", "password_reset", "provisioning", "tokens"),  # Tested above.
         "login_codes",  # Tested in test_login_codes.py.
+        "knocks",  # For guests, if the operator has allowed them. Tested in test_knocks.py.
         "revocation",  # Replaces the token of a session.
         "developer_portal",  # For bots.
     }
