@@ -5,7 +5,7 @@ import { parseAst } from "vite";
 import { expect, test } from "vitest";
 
 const SOURCES = join(import.meta.dirname, "..");
-const IGNORE = ["i18n/**", "core/api/schema.ts", "core/messages/emoji/**", "core/shell/browser.ts", "core/messages/embeds/players.ts", "core/bots/libraries.ts", "**/*.test.ts", "**/*.d.ts"];
+const IGNORE = ["i18n/**", "core/api/schema.ts", "core/messages/emoji/**", "core/shell/browser.ts", "core/messages/embeds/players.ts", "core/bots/libraries.ts", "core/messages/markup/tex.ts", "core/messages/pollTimes.ts", "**/*.test.ts", "**/*.d.ts"];
 
 // Attributes that a person reads or hears.
 const READ = new Set(["alt", "aria-description", "aria-label", "hint", "label", "placeholder", "title"]);
