@@ -5,7 +5,7 @@ from typing import Annotated
 
 from msgspec import UNSET, Meta, Struct, UnsetType
 
-from hearth.core.guilds.display_names import name_limits
+from hearth.core.guilds.display_names import clean_name, name_limits
 from hearth.core.serialization import Form
 from hearth.core.users.usernames import skeleton
 from hearth.core.validation import FormProblem
@@ -110,7 +110,8 @@ class CharacterPatch(Form, kw_only=True):
 
     def problems(self) -> Iterable[FormProblem]:
         """Check the name and the tags."""
-        if self.name and is_reserved_name(self.name):
+        name = clean_name(self.name or "")
+        if len(name) <= MAX_CHARACTER_NAME_LENGTH and is_reserved_name(name):
             yield ("name",), "CHARACTER_NAME_RESERVED", "This name is reserved."
         for index, tag in enumerate(self.tags or ()):
             if tag.is_blank:

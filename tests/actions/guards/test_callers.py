@@ -5,6 +5,7 @@ from unittest.mock import AsyncMock
 
 import pytest
 
+from hearth.actions.community.scheduled_events.calendars import CalendarScope
 from hearth.core import errors
 from hearth.core.errors import ApiError
 from hearth.core.operations import ANONYMOUS, OPERATIONS, OPERATOR, SYSTEM, Principal
@@ -87,6 +88,8 @@ async def test_each_scope_admits_only_its_callers(scene: Scene) -> None:
 
     admitted = {}
     for scope in {op.scope for op in OPERATIONS.values() if not issubclass(op.scope, PublicScope)}:
+        if scope is CalendarScope:
+            continue  # Its address is the credential. See `test_calendars.py`.
         assert await error_for(scope, ANONYMOUS) is errors.UNAUTHORIZED, scope
         admitted[scope.__name__] = [c.kind for c in callers if not await error_for(scope, c)]
     assert admitted == {

@@ -159,6 +159,8 @@ def comparable(value: Any) -> Any:
     shown = {k: comparable(v) for k, v in value.items() if k not in _PERSONAL | _OF_SERVER}
     for item in value.get("mentions", ()):
         shown["content"] = shown["content"].replace(item["id"], item["username"])
+    if "character" in shown:
+        del shown["character"]["id"]  # A copy gets its own.
     if shown.get("url"):
         shown["url"] = shown["url"].partition("?")[0]
     return shown

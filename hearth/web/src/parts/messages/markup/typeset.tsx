@@ -14,6 +14,7 @@ export function typeset(tex: string, isBlock: boolean): JSX.Element {
   if (!math) return undefined;
   // On the page, the library's positional selectors would make each inserted element restyle all its siblings.
   const attach = (host: HTMLElement) => {
+    document.adoptNode(host); // It comes from a template, whose document can't use the sheet.
     const root = host.attachShadow({ mode: "open" });
     root.adoptedStyleSheets = [sheet];
     root.append(math);
