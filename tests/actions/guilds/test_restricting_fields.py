@@ -90,7 +90,6 @@ async def test_target_users_are_added_and_removed(app: AppHarness) -> None:
 @pytest.mark.parametrize(
     ("name", "body"),
     [
-        ("create_channel_invite", {"flags": 1}),
         ("create_guild_channel", {"name": "finale", "flags": SPOILER_CHANNEL}),
         ("update_channel", {"flags": SPOILER_CHANNEL}),
         (

@@ -45,7 +45,7 @@ ALLOWED = FOR_OUTSIDERS | names("""
 """)
 
 DELEGATING = names("""
-    create_interaction create_stage_instance schedule_message answer_oauth2_request
+    create_interaction create_stage_instance schedule_message answer_oauth2_request stay_as_member
 """)
 """Operations that pass the gate again, in the guild or channel."""
 

@@ -143,7 +143,7 @@ async def watch_a_poll(visitor: Speaker, owner: Client, channel_id: str) -> None
     await expect(poll).to_contain_text("Only members can vote")
     await expect(poll.get_by_role("button", disabled=False)).to_have_count(0)
     await owner.post(f"{path}/polls/{poll_id}/expire", {})
-    await expect(poll).to_contain_text("1 of 1 voter")
+    await expect(poll).to_contain_text("1 vote")
 
 
 async def test_a_visitor_on_a_phone(

@@ -26,7 +26,9 @@ test("a screen reader hears the total, and then each die", () => {
     { notation: "1d4", negative: true, dice: [{ value: 2, dropped: false }], value: -2 },
     { notation: "5", negative: false, dice: [], value: 5 },
   ];
-  expect(describeRoll({ terms, total: 21, number: 1 })).toBe("Rolled 21: 2d20 showing 18, dropped 9; minus 1d4 showing 2; plus 5.");
+  expect(describeRoll({ terms, total: 21, number: 1 })).toBe(
+    "Rolled 21: 2d20 showing 18, dropped 9; minus 1d4 showing 2; plus 5.",
+  );
 });
 
 test("a request carries the dice without the command, and never posts a bare /roll", () => {
