@@ -29,6 +29,7 @@ from hearth.core.guilds.partial import CommitMembers
 from hearth.core.imports.export_format import GuildExportManifest
 from hearth.core.imports.foreign import ForeignBan, ForeignMember, ForeignMessage, SourceSurvey
 from hearth.core.imports.models import ImportStatus
+from hearth.core.messages import character_imports
 from hearth.core.messages.embeds import EmbedObject
 from hearth.core.messages.files.image_processor import WidgetBanner
 from hearth.core.messages.gifs.models import GifLibrary
@@ -244,6 +245,8 @@ FORMATS: dict[str, object] = {
     "import_reader_end": _End,
     "import_reader_options": ReaderOptions,
     "import_state": ImportStatus,
+    "import_characters": character_imports._Export,
+    "import_character": character_imports._Entry,
     "import_survey": SourceSurvey,
     "import_upload": _Upload,
     "oidc_claims": IdTokenClaims,

@@ -24,6 +24,7 @@ THREAD = 1 << 52
 SHORT_LIVED = {
     "authorization_codes", "claim_secrets", "ephemeral_messages", "guild_exports", "harvests",
     "interactions", "kept_restrictions", "outbox", "stream_positions", "upload_parts", "uploads",
+    "guest_visits",
 }  # fmt: skip
 """An earlier version of their rows would repeat work, or accept a used code."""
 

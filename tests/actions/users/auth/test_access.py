@@ -137,7 +137,7 @@ ROUTES = {
     Access.VOICE_REMOTE: """
         pair_voice_remote send_voice_remote_signal get_voice_remote_status set_voice_remote_activity
     """,
-    Access.INVITE: "invite_resolve",
+    Access.INVITE: "invite_resolve knock withdraw_knock",
     Access.WEBHOOK: """
         execute_webhook execute_slack_compatible_webhook execute_github_compatible_webhook
         get_webhook_by_token update_webhook_by_token delete_webhook_by_token get_webhook_message
@@ -172,7 +172,7 @@ SECRETS = {
     "Its secret is another service's or an application's.": "imports interactions",
     "Its bytes give no access.": """
         accounts used_challenges kept_blobs settings ephemeral_messages assets attachments
-        notification_decisions known_devices""",
+        notification_decisions known_devices guest_visits""",
 }
 """The tables that tie bytes to a user, by the kind of access that they store."""
 
