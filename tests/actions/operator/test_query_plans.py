@@ -34,7 +34,14 @@ QUEUES = {"author_sweeps"}
 """Tables that hold only unfinished work."""
 
 WORK_LISTS = QUEUES | {"alerts", "ban_sweeps", "cursors", "guild_exports", "harvests", "objections"}
-WORK_LISTS |= {"open_polls", "origins", "outbox", "owner_actions", "retention_rules"}
+WORK_LISTS |= {
+    "open_polls",
+    "origins",
+    "outbox",
+    "owner_actions",
+    "retention_rules",
+    "guest_visits",
+}
 """Tables with a row for each piece of a job's work, as opposed to each account or channel."""
 
 SERVICES = {"unread", "attachments", "crossposts", "notifications", "copies", "imports"}

@@ -55,6 +55,7 @@ async def test_with_a_full_disk_each_channel_operation_succeeds_or_changes_nothi
     for channel_id in (news, TEXT, stage, forum, thread, int(dm["id"]), int(group["id"])):
         at = {"channel_id": channel_id, "message_id": messages.get(channel_id, 1), "user_id": BOB}
         at |= {"emoji_name": "👍", "overwrite_id": MODS, "webhook_id": 1, "version_id": 1}
+        at |= {"knock": "a"}
         body = {"name": "x", "content": "x", "topic": "x", "channel_id": channel_id}
         body |= {"message": {"content": "x"}} if channel_id == forum else {}
         before = await app.state()

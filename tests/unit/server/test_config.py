@@ -167,6 +167,7 @@ TEXTS = {
 
 REACH = {
     ("archive", "enabled"): "True",
+    ("registration", "guests"): "off",
     ("tls", "names"): "chat.example.org,203.0.113.7",
     ("tls", "more_names"): "hearth.lan,100.64.0.7",
     ("tls", "issuer"): "own",
