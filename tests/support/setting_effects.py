@@ -41,7 +41,7 @@ SETTINGS = {
     "update_guild_emoji": Effects("name roles"),
     "create_channel_invite": Effects(
         "target_type target_user_id max_age max_uses temporary unique target_users_file role_ids "
-        "target_user_ids"
+        "target_user_ids flags"
     ),
     "put_guilds_onboarding": Effects(
         "default_channel_ids prompts enabled",

@@ -163,6 +163,7 @@ async def test_moved_data_purges_and_trims_nothing_until_it_is_confirmed(
         monkeypatch.setattr(leader.log, "trim", trim)
     await app.coordinator.metadata.set_cursors({DOUBT_CURSOR: Doubt.MOVED.value})
     await delete_for_good(app.entry)
+    await app.leader.tasks.wait("follow-up")  # It deletes the channels' rows.
     for name in "channel-purges", "trim-journal", "trim-journal":
         await app.run_job(JOBS[name].run)
     with pytest.raises(ApiError):

@@ -87,7 +87,7 @@ EXEMPT = {
         "metrics": "token",
         "log": "level",
         "limits": "scale message_length emojis stickers sounds",
-        "registration": "mode sso_only",
+        "registration": "mode sso_only guests",
         "communities": "creators",
         "applications": "creators per_person",
         "discovery": "enabled",

@@ -45,7 +45,7 @@ FATES: list[tuple[str | type[Struct], type[Struct], dict[str, str]]] = [
         Message,
         foreign.ForeignMessage,
         {
-            "converted": "author_id channel_id edited_at_ms forward reference stickers via",
+            "converted": "author_id channel_id edited_at_ms forward reference roll stickers via",
             "belongs to this server": "bridge call keeps_unread moves own_time_ms public",
         },
     ),

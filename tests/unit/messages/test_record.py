@@ -12,6 +12,7 @@ from msgspec import structs
 from hearth.core.bots.interactions.message_metadata import InteractionRecord
 from hearth.core.imports.claims.models import AuthorReassignment
 from hearth.core.messages.characters import PostedCharacter
+from hearth.core.messages.dice import DiceTerm
 from hearth.core.messages.expressions.stickers import StickerItem
 from hearth.core.messages.forwards import Forward
 from hearth.core.messages.models import CallRecord, Message, MessageReference, WebhookOrigin
@@ -128,6 +129,9 @@ WRITTEN = {
     "message-v1-own-time.bin": structs.replace(PLAIN, own_time_ms=1 << 41),
     "message-v1-page.bin": structs.replace(PLAIN, page=PAGE),
     "message-v1-character.bin": structs.replace(PLAIN, character=PostedCharacter(7, "Mira", "ab")),
+    "message-v1-roll.bin": structs.replace(
+        PLAIN, roll=(DiceTerm(sign=1, count=2, sides=6, keep=1, faces=(4, 2)),), roll_number=3
+    ),
     "message-v1-webhook-creator.bin": structs.replace(PLAIN, via=WebhookOrigin(3, creator_id=4)),
     "message-v1-greeting.bin": structs.replace(PLAIN, via=WebhookOrigin(3, is_greeting=True)),
     "message-v1-interaction-private.bin": structs.replace(
@@ -157,6 +161,7 @@ TODAY = {
     "message-v1-own-time.bin",
     "message-v1-page.bin",
     "message-v1-character.bin",
+    "message-v1-roll.bin",
 }
 
 

@@ -100,10 +100,9 @@ class AttendeeRemove(AttendeeAdd):
 
 @event("GUILD_SCHEDULED_EVENT_USER_DECLINE", intent=USERS_ONLY_INTENT, to="place")
 class AttendeeDecline(AttendeeAdd):
-    """A member who wasn't attending said that they can't go, or took that back.
+    """A member who wasn't attending said that they can't go, or took that back."""
 
-    Bots count the other two events, so they must not get either of them for this.
-    """
+    # Bots count the other two events, so they must not get either of them for this.
 
 
 @event("GUILD_SCHEDULED_EVENT_REMINDER", intent=USERS_ONLY_INTENT, to="user")
