@@ -30,7 +30,8 @@ get_voice_remote_status link_identity login_with_passkey login_with_sso pair_voi
 prove_with_passkey prove_with_sso put_import_piece register_with_sso resend_verification
 send_voice_remote_signal set_voice_remote_activity start_my_sso start_sso_login verify_email
 approve_login_code check_login_code claim_login_code login_with_code create_recovery_key
-register_with_passkey start_passkey_signup
+register_with_passkey start_passkey_signup admit_guest deny_knock remove_guest stay_as_member
+download_character_avatar
 """
 """Operations whose sample is rejected."""
 

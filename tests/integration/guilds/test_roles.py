@@ -110,7 +110,7 @@ async def test_an_icon_must_be_an_image(guild_env: GuildEnv) -> None:
 async def test_unknown_permission_bits_are_dropped(guild_env: GuildEnv) -> None:
     everything = str((1 << 63) - 1)
     role = (await make(guild_env, permissions=everything)).body
-    assert 0 < int(role["permissions"]) < 1 << 53
+    assert int(role["permissions"]) == ALL_PERMISSIONS
     path = f"/guilds/{guild_env.guild}/roles/{role['id']}"
     unknown = str(1 << 47 | 1 << 60 | P.VIEW_CHANNEL)
     changed_role = (await guild_env.ann.patch(path, {"permissions": unknown})).body

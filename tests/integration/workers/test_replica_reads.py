@@ -100,6 +100,7 @@ async def test_a_leader_of_another_version_runs_reads_itself(group: InProcessMac
 def test_each_part_of_a_snapshot_is_compared_with_a_new_leader() -> None:
     in_memory = {"presences", "voice_states", "voice_channels", "stages", "calls", "joined", "n"}
     in_other_ways = {"guild", "users", "threads", "archived", "summary", "is_partial", "counts"}
+    in_other_ways |= {"guests"}  # They are among the members.
     assert set(Snapshot.__struct_fields__) == {*STORED_TABLES, *in_memory, *in_other_ways}
 
 

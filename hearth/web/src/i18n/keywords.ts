@@ -14,6 +14,7 @@ export const keywords = texts("keywords", {
       "sessions, sign out, log off, QR code, login history, recent logins, activity, lost phone, hacked, stolen, compromised",
     authorized: "connections, third-party apps, OAuth, revoke access",
     cases: "appeal, banned, unban, my reports",
+    characters: "persona, roleplay, alter, proxy, Tupperbox, PluralKit",
     appearance:
       "dark mode, light mode, night mode, font size, zoom, colors, colours, accessibility, locale, translation, 24-hour time, AMOLED, animations",
     notifications:

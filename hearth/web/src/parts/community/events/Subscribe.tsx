@@ -12,7 +12,7 @@ const text = events.calendar;
 
 async function openCalendarApp(): Promise<void> {
   const address = await loadCalendarAddress();
-  Object.assign(document.createElement("a"), { href: address.replace(/^https?:/, "webcal:") }).click();
+  location.assign(address.replace(/^https?:/, "webcal:"));
 }
 
 export function Subscribe(): JSX.Element {
