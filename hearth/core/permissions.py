@@ -90,6 +90,7 @@ HEARTH_PERMISSIONS: Final = P.USE_CHARACTERS | P.INVITE_GUESTS
 """Permissions that Discord lacks. Only people grant them: no bot, install or Discord import."""
 
 DISCORD_PERMISSIONS: Final = ALL_PERMISSIONS & ~HEARTH_PERMISSIONS
+"""Apps get only these as computed permissions. Many read them as a double, which has 53 bits."""
 
 MFA_PERMISSIONS: Final = (
     P.KICK_MEMBERS

@@ -46,7 +46,7 @@ from hearth.core.guilds.members import member_object
 from hearth.core.guilds.models import MyGuildObject, MyGuildsQuery, my_guild_object
 from hearth.core.notifications.email.models import EmailAddress
 from hearth.core.operations import operation
-from hearth.core.permissions import resolve_permissions
+from hearth.core.permissions import DISCORD_PERMISSIONS, resolve_permissions
 from hearth.core.ports.errors import ConflictError
 from hearth.core.rate_limits import Rate
 from hearth.core.users import usernames
@@ -464,5 +464,6 @@ async def list_my_guilds(scope: UserScope, query: MyGuildsQuery) -> list[MyGuild
         member = None if snapshot is None else snapshot.members.get(caller_id)
         if snapshot is not None and member is not None:
             permissions = resolve_permissions(snapshot, member, None, runtime.wall_ms())
+            permissions &= DISCORD_PERMISSIONS
             guilds.append(my_guild_object(snapshot, caller_id, permissions, query.with_counts))
     return guilds

@@ -28,7 +28,7 @@ from hearth.core.errors import (
     ErrorSpec,
 )
 from hearth.core.operations import ANONYMOUS, OPERATIONS
-from hearth.core.permissions import DEFAULT_PERMISSIONS, P
+from hearth.core.permissions import DEFAULT_PERMISSIONS, DISCORD_PERMISSIONS, P
 from hearth.core.serialization import timestamp
 from hearth.core.users.presence import PresencePut
 from hearth.runtime.dispatch import dispatch_operation
@@ -120,6 +120,15 @@ async def test_an_answer_names_the_command_and_its_user(play: InteractionEnv) ->
     assert (shown["type"], shown["webhook_id"]) == (20, shown["author"]["id"]) == (20, str(BOT))
     assert (len(shown["mentions"]), shown["mention_everyone"]) == (1, False)
     await expect_error(ALREADY_ACKNOWLEDGED, play.say(got))
+
+
+async def test_apps_get_only_the_permissions_that_a_double_holds(play: InteractionEnv) -> None:
+    administrator = {"permissions": str(P.ADMINISTRATOR)}
+    await play.app.call("update_guild_role", ANN, administrator, guild_id=GUILD, role_id=GUILD)
+    got = await play.start(2, await play.command())
+    (guild,) = await play.app.call("list_my_guilds", ANN)
+    shown = {got["app_permissions"], got["member"]["permissions"], guild["permissions"]}
+    assert shown == {str(DISCORD_PERMISSIONS)}
 
 
 async def test_a_bot_answers_where_it_cannot_write_but_mentions_by_its_rights(

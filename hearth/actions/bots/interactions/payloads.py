@@ -18,7 +18,7 @@ from hearth.core.guilds.roles import role_object
 from hearth.core.messages.dms.models import dm_channel_object
 from hearth.core.messages.files.attachments import Attachment
 from hearth.core.messages.models import Message, MessageObject
-from hearth.core.permissions import has_message_access, resolve_permissions
+from hearth.core.permissions import DISCORD_PERMISSIONS, has_message_access, resolve_permissions
 from hearth.core.serialization import encode
 from hearth.core.threads.models import thread_object
 from hearth.core.users.models import user_json
@@ -119,7 +119,7 @@ def interaction_object(
         "channel_id": str(scope.channel.id),
         "channel": _serialize_channel(scope, scope.channel),
         "locale": locale,
-        "app_permissions": str(app_permissions(scope, application_id)),
+        "app_permissions": str(app_permissions(scope, application_id) & DISCORD_PERMISSIONS),
         "entitlements": [],
         "entitlement_sku_ids": [],
         "authorizing_integration_owners": record.integration_owners,
@@ -164,4 +164,4 @@ def _serialize_resolved_channel(
 
 def _with_permissions(payload: object, bits: int, *, key: bytes = b"permissions") -> Raw:
     """Encode an object as JSON with an extra key."""
-    return Raw(b'%s,"%s":"%d"}' % (encode(payload)[:-1], key, bits))
+    return Raw(b'%s,"%s":"%d"}' % (encode(payload)[:-1], key, bits & DISCORD_PERMISSIONS))
