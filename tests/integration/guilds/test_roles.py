@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from hearth.core.permissions import DEFAULT_PERMISSIONS, P
+from hearth.core.permissions import ALL_PERMISSIONS, DEFAULT_PERMISSIONS, P
 from tests.support.harness import ApiResponse, Client
 from tests.support.integration.guilds import GuildEnv
 
