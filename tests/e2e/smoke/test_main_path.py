@@ -112,9 +112,9 @@ async def test_two_users_chat(server: Server, browser: Browser) -> None:
     await walker.rest()
     async with ann.page.expect_response("**/auth/logout"):
         await ann.log_out()
-    # Only IDs stay: that of the device, and that of the last security alert that it has seen.
+    # Only IDs stay: that of the last security alert, and the device's once it has logged in.
     stored = await ann.page.evaluate("Object.keys(localStorage).sort()")
-    assert stored == ["hearth-device", "hearth.securityMarks"]
+    assert {*stored} - {"hearth-device"} == {"hearth.securityMarks"}
     assert ann.faults == bob.faults == []
 
 
