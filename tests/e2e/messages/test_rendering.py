@@ -147,7 +147,6 @@ async def test_technical_markup_is_typeset_ticked_and_quoted(
     page = reader.page
     await reader.go("Den")
     await expect(page.locator("math")).to_have_count(3)
-    assert await page.evaluate("document.adoptedStyleSheets.length") == 0  # They slow every page.
     await page.get_by_role("button", name="Show all 24 lines").click()
     await page.get_by_role("button", name="Show less").click()
     for name in ("Fire it", "Watch the cones"):

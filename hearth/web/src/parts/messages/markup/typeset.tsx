@@ -7,26 +7,21 @@ import styles from "./Markdown.module.css";
 // The content security policy allows no style elements. The system's math font stands in for the library's script letters.
 const sheet = new CSSStyleSheet();
 sheet.replaceSync(rules.replace(/@font-face\s*\{[^}]*\}/, ""));
+document.adoptedStyleSheets = [...document.adoptedStyleSheets, sheet];
 
 /** Return a formula's element, or undefined if it's invalid or too costly. */
 export function typeset(tex: string, isBlock: boolean): JSX.Element {
   const math = parseTex(tex, isBlock)?.toNode();
   if (!math) return undefined;
-  // On the page, the library's positional selectors would make each inserted element restyle all its siblings.
-  const attach = (host: HTMLElement) => {
-    document.adoptNode(host); // It comes from a template, whose document can't use the sheet.
-    const root = host.attachShadow({ mode: "open" });
-    root.adoptedStyleSheets = [sheet];
-    root.append(math);
-  };
   return (
     <span
-      ref={attach}
       class={styles.formula}
       dir="ltr"
       tabindex={isBlock ? 0 : undefined}
       data-scrolls={isBlock ? "" : undefined}
       data-tex={tex}
-    />
+    >
+      {math}
+    </span>
   );
 }
