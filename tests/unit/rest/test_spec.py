@@ -48,6 +48,7 @@ def test_operations_use_all_parameters_of_their_path(name: str) -> None:
         "guild_scheduled_event_id",
         "interaction_id",
         "interaction_token",
+        "calendar_token",
     }
     assert operation.status in {
         HTTPStatus.OK,
