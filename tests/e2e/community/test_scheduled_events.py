@@ -102,7 +102,8 @@ async def test_a_calendar_is_subscribed_to_and_reset(
     ann = await WebUser.open(browser, server, "ann", path=path, permissions=clipboard)
     page = ann.page
     await page.get_by_role("dialog", name="Events").get_by_role("button", name="Back").click()
-    await choose(page, "Subscribe", "Copy secret address")
+    await page.get_by_role("button", name="Subscribe").click()
+    await page.get_by_role("menuitem", name="Copy secret address").click()
     await expect(page.get_by_text("Copied")).to_be_visible()
     address = await page.evaluate("navigator.clipboard.readText()")
 
@@ -112,7 +113,8 @@ async def test_a_calendar_is_subscribed_to_and_reset(
     known = {"If-None-Match": reply.headers["etag"]}
     assert (await page.request.get(address, headers=known)).status == 304
 
-    await choose(page, "Subscribe", "Reset address")
+    await page.get_by_role("button", name="Subscribe").click()
+    await page.get_by_role("menuitem", name="Reset address").click()
     question = page.get_by_role("dialog", name="Reset your calendar address?")
     await question.get_by_role("button", name="Reset address").click()
     await expect(question).to_be_hidden()
