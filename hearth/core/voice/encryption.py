@@ -37,6 +37,12 @@ def encryption_mode(channel: Channel) -> str:
     return channel.voice_encryption or "preferred"
 
 
+def must_encrypt(channel: Channel, *, is_guest: bool) -> bool:
+    """Return whether a client that can't encrypt stays out. A guest never ends encryption."""
+    mode = encryption_mode(channel)
+    return mode == "required" or (is_guest and mode == "preferred")
+
+
 def encryption_status(
     channel: Channel, bot_ids: Collection[int], incapable_ids: Collection[int]
 ) -> EncryptionStatus:

@@ -26,7 +26,7 @@ from hearth.core.guilds.models import Snapshot
 from hearth.core.operations import SYSTEM, Handler
 from hearth.core.permissions import P, resolve_permissions
 from hearth.core.visibility import VisibilityIndex
-from hearth.core.voice.encryption import EncryptionProblem, encryption_mode
+from hearth.core.voice.encryption import EncryptionProblem, must_encrypt
 from hearth.core.voice.models import VoiceState
 from hearth.core.voice.permissions import media_permissions
 from hearth.core.voice.ports import (
@@ -189,12 +189,12 @@ class VoiceGateway:
         old = self._participants.in_aggregate(aggregate_id).get(request.user_id)
         if old is not None:
             self._disconnect(old, SESSION_INVALID)
-        channel, is_bot = snapshot.channels[channel_id], self.runtime.user(request.user_id).bot
-        if encryption_mode(channel) == "required" and request.max_dave_protocol_version < 1:
+        channel, user = snapshot.channels[channel_id], self.runtime.user(request.user_id)
+        if must_encrypt(channel, is_guest=user.guest) and request.max_dave_protocol_version < 1:
             self._leave(aggregate_id, request.user_id, request.session_id)
             self._problems.report(request.user_id, channel_id, "unsupported")
             raise EncryptionRequiredError(
-                self._problems.close_code(request.user_id, "unsupported", is_bot=is_bot)
+                self._problems.close_code(request.user_id, "unsupported", is_bot=user.bot)
             )
         permissions, vad = self._resolve_permissions(snapshot, state)
         peer = media.join(state.channel_id, request.user_id, permissions)
@@ -202,7 +202,7 @@ class VoiceGateway:
             aggregate_id, request, state.channel_id, peer, self.runtime.clock.now()
         )
         participant.permissions, participant.vad = permissions, vad
-        participant.is_bot = is_bot
+        participant.is_bot, participant.is_guest = user.bot, user.guest
         self._participants.add(participant)
         if channel_id not in self._encryption:
             self._encryption[channel_id] = RoomEncryption(self, channel, self.runtime.clock.now)

@@ -147,6 +147,7 @@ class Participant:
         """Whether the user may use voice activity instead of push-to-talk."""
         self.is_bot = False
         """Whether the account is a bot's."""
+        self.is_guest = False
         self.is_ready = False
         """Whether opcode 2 was sent."""
         self.supports_dave = identify.max_dave_protocol_version > 0

@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from hearth.actions.imports.export_writer import write_guild_export
 from hearth.actions.notifications.evaluator import NotificationEvaluator
 from hearth.actions.notifications.recipients import RecipientCache
+from hearth.actions.voice.participants import move_to_afk
 from hearth.core.bots.interactions.message_metadata import InteractionRecord
 from hearth.core.community.role_menus.models import MenuOption, RoleMenu
 from hearth.core.errors import (
@@ -32,6 +33,7 @@ from hearth.core.messages.expressions.emojis import Emoji
 from hearth.core.messages.expressions.stickers import Sticker
 from hearth.core.messages.models import Message
 from hearth.core.messages.reactions import ReactionEmoji
+from hearth.core.operations import SYSTEM
 from hearth.core.operator.exports import ExportProgress
 from hearth.core.permissions import GUEST_PERMISSIONS, P, resolve_permissions
 from hearth.core.serialization import timestamp
@@ -40,6 +42,7 @@ from hearth.net.gateway.commands import handle_command
 from hearth.net.gateway.member_lists.rows import group_order
 from hearth.net.gateway.protocol import GatewayCommand
 from hearth.net.gateway.session_record import SavedSession
+from hearth.runtime.dispatch import dispatch
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarness
 from tests.support.actions.crashes import settle
 from tests.support.actions.listeners import Listener, open_hub
@@ -324,6 +327,21 @@ async def test_permissions_are_capped_to_one_channel(call: Call) -> None:
     await call.do("update_guild_role", {"permissions": P.ADMINISTRATOR}, role_id=GUILD)
     assert await call.permissions() == GUEST_PERMISSIONS
     assert [await call.permissions(id) for id in (call.other, TEXT, GUILD)] == [0, 0, 0]
+
+
+async def test_a_guest_neither_goes_nor_is_moved_to_another_call(call: Call) -> None:
+    lobby = await call.do("create_guild_channel", {"name": "x", "type": 2, "creates_rooms": True})
+    channel_ids = {*(await call.app.snapshot()).channels}
+    for target in call.other, int(lobby["id"]):
+        body = {"guild_id": GUILD, "channel_id": target}
+        assert await call.refusal("request_voice_state", body, session_id="s") is MISSING_ACCESS
+        move = await call.refusal("update_guild_member", body, ANN, user_id=call.gus)
+        assert move is MISSING_PERMISSIONS
+    await call.do("update_guild", {"afk_channel_id": call.other})
+    await dispatch(call.app.leader, move_to_afk, SYSTEM, {"home_id": GUILD, "user_id": call.gus})
+    snapshot = await call.app.snapshot()
+    assert snapshot.voice_states[call.gus].channel_id == call.voice
+    assert {*snapshot.channels} == channel_ids
 
 
 async def test_a_guest_has_no_more_than_everyone(call: Call) -> None:

@@ -134,7 +134,8 @@ class RoomEncryption:
     def _update_status(self) -> None:
         everyone = list(self.participants.values())
         bot_ids = [p.user_id for p in everyone if p.is_bot]
-        incapable_ids = [p.user_id for p in everyone if not (p.supports_dave and p.dave_json)]
+        members = [p for p in everyone if not p.is_guest]  # A guest never ends encryption.
+        incapable_ids = [p.user_id for p in members if not (p.supports_dave and p.dave_json)]
         before, self.status = self.status, encryption_status(self._channel, bot_ids, incapable_ids)
         if self.status == before:
             return
