@@ -18,6 +18,8 @@ GUEST_LINK_PERMISSIONS = P.CREATE_INSTANT_INVITE | P.CONNECT | P.INVITE_GUESTS
 
 MAX_GUEST_LINK_AGE_S = 7 * 86_400
 
+MAX_GUEST_NAME_LENGTH = 32
+
 _SEPARATORS = re.compile(r"[\W_]")
 
 
@@ -55,7 +57,7 @@ class KnockKey(Struct, kw_only=True):
 class KnockForm(KnockKey, kw_only=True):
     """Request body for knock."""
 
-    name: Annotated[str, name_limits(1, 32)]
+    name: Annotated[str, name_limits(1, MAX_GUEST_NAME_LENGTH)]
 
 
 class KnockStatusObject(Struct, kw_only=True):

@@ -59,14 +59,14 @@ class Call:
         self.app.take_events()
         return [event for event in events if type(event) is GuestKnocksUpdate]
 
-    async def wait(self, key: str = KEY) -> dict[str, Any]:
+    async def wait(self, key: str = KEY, name: str = "Gus") -> dict[str, Any]:
         """Knock, and return the path of the hosts' answer."""
-        assert (await self.knock(key))["state"] == "waiting"
+        assert (await self.knock(key, name))["state"] == "waiting"
         return {"channel_id": self.id, "knock": self.announced()[-1].knocks[-1].id}
 
-    async def admit(self, key: str = KEY) -> tuple[int, str]:
+    async def admit(self, key: str = KEY, name: str = "Gus") -> tuple[int, str]:
         """Let a guest into the call, and return their ID and token."""
-        await self.app.call("admit_guest", BOB, **await self.wait(key))
+        await self.app.call("admit_guest", BOB, **await self.wait(key, name))
         token = (await self.knock(key))["token"]
         caller = await self.app.entry.tokens.authenticate(token)
         assert caller is not None
@@ -345,35 +345,49 @@ async def test_knocks_are_limited(app: AppHarness, call: Call) -> None:
     assert refusals == [errors.MAX_KNOCKS] * 50 + [errors.RATE_LIMITED]
 
 
-async def test_a_name_cannot_pass_for_a_members(app: AppHarness, call: Call) -> None:
-    await app.call("update_guild_member", ANN, {"nick": "Zoë Lee"}, user_id=CAT, **WHERE)
+async def admitted_name(call: Call, name: str, key: str = KEY) -> str | None:
+    guest_id, _ = await call.admit(key, name)
+    return (await stored_user(call.app, guest_id)).global_name
+
+
+async def test_official_and_blocked_names_are_refused(app: AppHarness, call: Call) -> None:
     await rule(app, **NAMES | {"trigger_metadata": {"keyword_filter": ["spam"]}})
-    taken = "BOB", "B\u043eb", "b.o.b!", "Zoe Iee", "zoe\u200blee", "Moderator"
-    cases = dict.fromkeys(taken, "NAME_TAKEN") | {"Spam": "NAME_BLOCKED"}
-    for name, code in (cases | {"!!": "NAME_INVALID_CHARACTERS"}).items():
+    cases = {"Moderator": "NAME_TAKEN", "Spam": "NAME_BLOCKED", "!!": "NAME_INVALID_CHARACTERS"}
+    for name, code in cases.items():
         body = {"key": KEY, "name": name}
         assert await field_error(app, None, "knock", body, code=call.code) == code, name
-    await call.admit()
+
+
+async def test_a_knock_does_not_tell_who_is_a_member(call: Call) -> None:
+    assert await call.knock(KEY, "bob") == await call.knock("2" * 22, "nobody")
+
+
+async def test_a_name_cannot_pass_for_a_members(app: AppHarness, call: Call) -> None:
+    await app.call("update_guild_member", ANN, {"nick": "Zoë Lee"}, user_id=CAT, **WHERE)
+    for index, name in enumerate(("BOB", "B\u043eb", "b.o.b!", "Zoe Iee", "zoe\u200blee")):
+        assert await admitted_name(call, name, str(index) * 22) == f"{name} (2)"
     for name in "Bob K.", "Gus", "山田":
-        assert (await call.knock(name * 8 + "k" * 6, name))["state"] == "waiting"
+        assert await admitted_name(call, name, name * 8 + "k" * 6) == name
+
+
+async def test_a_numbered_name_is_free_and_fits(app: AppHarness, call: Call) -> None:
+    for user_id, nick in (BOB, "x" * 32), (CAT, "x" * 28 + "2"):
+        await app.call("update_guild_member", ANN, {"nick": nick}, user_id=user_id, **WHERE)
+    assert await admitted_name(call, "x" * 32) == "x" * 28 + " (3)"
 
 
 @pytest.mark.parametrize("name", ["Søren", "Łukasz", "Weiß", "サクラ", "Алёна", "أحمد", "민준"])
 async def test_a_members_new_name_is_taken_in_any_script(
     app: AppHarness, call: Call, name: str
 ) -> None:
-    await call.knock("2" * 22, name)
+    assert await admitted_name(call, name, "2" * 22) == name
     await app.call("update_guild_member", ANN, {"nick": name}, user_id=CAT, **WHERE)
-    assert await call.refusal(KEY, name) is errors.INVALID_FORM
+    assert await admitted_name(call, name) == f"{name} (2)"
 
 
-async def test_refused_names_use_up_the_limit_and_reuse_the_members_shapes(
-    app: AppHarness, call: Call, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    assert await call.refusal(KEY, "bob") is errors.INVALID_FORM
-    monkeypatch.delattr("hearth.runtime.caches.members.name_shapes")
-    refusals = [await call.refusal(KEY, "bob") for _ in range(20)]
-    assert refusals == [errors.INVALID_FORM] * 19 + [errors.RATE_LIMITED]
+async def test_refused_names_use_up_the_limit(call: Call) -> None:
+    refusals = [await call.refusal(KEY, "Moderator") for _ in range(21)]
+    assert refusals == [errors.INVALID_FORM] * 20 + [errors.RATE_LIMITED]
 
 
 # The visit
@@ -407,6 +421,20 @@ async def test_a_removal_ends_everything(app: AppHarness, call: Call, name: str,
     assert (message["content"], message["author"]["global_name"]) == ("hi", None)
     app.leader.voice.knocks.clear()
     await call.wait()
+
+
+async def test_moderators_clean_up_after_a_guest_who_has_left(app: AppHarness, call: Call) -> None:
+    guest_id, _ = await call.admit()
+    for content in "one", "two":
+        sent = await app.call("create_message", guest_id, {"content": content}, channel_id=call.id)
+    await app.call("remove_guest", guest_id, user_id=guest_id, **WHERE)
+    await sweep(app)
+    await app.call("delete_message", ANN, channel_id=call.id, message_id=int(sent["id"]))
+    body = {"user_id": guest_id, "seconds": 3600}
+    await app.call("delete_recent_messages", ANN, body, **WHERE)
+    assert await app.call("list_messages", ANN, channel_id=call.id) == []
+    await app.call("invite_revoke", ANN, code=call.code)
+    assert await call.refusal("2" * 22) is errors.UNKNOWN_INVITE
 
 
 async def test_who_may_remove_a_guest(app: AppHarness, call: Call) -> None:

@@ -5,6 +5,7 @@ its key, so a lost response, a reload or a new leader changes nothing.
 """
 
 import asyncio
+from itertools import count
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -38,6 +39,7 @@ from hearth.core.users.auth.login_methods import base64url
 from hearth.core.users.models import Token, User
 from hearth.core.users.usernames import RESERVED
 from hearth.core.voice.guests import (
+    MAX_GUEST_NAME_LENGTH,
     GuestKnocksUpdate,
     GuestVisit,
     Knock,
@@ -206,7 +208,7 @@ async def _require_not_banned(scope: GuildScope, address: bytes | None) -> None:
 async def _add_knock(scope: GuildScope, invite: Invite, body: KnockRequest) -> Knock:
     runtime, guild_id = scope.runtime, scope.guild.id
     address = hash_ip_address(runtime, body.address)
-    # Refused names count too, or a visitor could probe for members and for AutoMod's words.
+    # Refused names count too, or a visitor could probe for AutoMod's words.
     if address is not None:
         count_call(
             runtime, scope.aggregate, "knock address", _ADDRESS_RATE, ANONYMOUS, address.hex()
@@ -235,20 +237,33 @@ async def _add_knock(scope: GuildScope, invite: Invite, body: KnockRequest) -> K
 
 
 async def _check_name(scope: GuildScope, name: str) -> None:
-    """Reject a name that AutoMod objects to, or that looks official or like a member's."""
-    shape = name_shapes(fold(name))  # Members' names are folded too.
+    """Reject a name that AutoMod objects to, or that looks official."""
+    shape = name_shapes(fold(name))
     if not shape:
         raise invalid_form((("name",), "NAME_INVALID_CHARACTERS", "Use a letter or a digit."))
     visitor = Member(guild_id=scope.guild.id, user_id=0, joined_at_ms=0)
     user = User(id=0, username=name)
     if await find_profile_violation(scope, visitor, user=user):
         raise invalid_form((("name",), "NAME_BLOCKED", "This community doesn't allow this name."))
-    if shape in map(name_shapes, RESERVED) or await _is_members_name(scope, shape):
+    if shape in map(name_shapes, RESERVED):
         message = "This name is taken. Add your last name or an initial."
         raise invalid_form((("name",), "NAME_TAKEN", message))
 
 
-async def _is_members_name(scope: GuildScope, shape: str) -> bool:
+async def _distinguish_name(scope: GuildScope, name: str) -> str:
+    """Add a number to a name that looks like a member's.
+
+    This waits for the admission, or anybody with a link could find out who is a member.
+    """
+    candidate, numbers = name, count(2)
+    while await _is_members_name(scope, candidate):
+        suffix = f" ({next(numbers)})"
+        candidate = name[: MAX_GUEST_NAME_LENGTH - len(suffix)] + suffix
+    return candidate
+
+
+async def _is_members_name(scope: GuildScope, name: str) -> bool:
+    shape = name_shapes(fold(name))  # Members' names are folded too.
     # Guests don't count: one who has closed their tab must be able to use their name again.
     for shapes in scope.aggregate.member_cache.name_shapes(scope.snapshot):
         if f"\n{shape}\n" in shapes:
@@ -307,9 +322,10 @@ async def admit_guest(scope: ChannelScope, knock: str) -> None:
 
 async def _create_guest(scope: ChannelScope, known: Knock, invite: Invite) -> None:
     """Store the account, its token and the link's use in one transaction."""
+    name = await _distinguish_name(scope, known.name)
     runtime, guild_id, user_id = scope.runtime, scope.guild.id, scope.runtime.make_id()
     # No chosen username has a capital or a hyphen.
-    user = User(id=user_id, username=f"Guest-{user_id:x}", global_name=known.name, guest=True)
+    user = User(id=user_id, username=f"Guest-{user_id:x}", global_name=name, guest=True)
     host = scope.get_member(scope.caller.user_id)
     member = Member(
         guild_id=guild_id,
