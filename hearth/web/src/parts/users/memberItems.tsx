@@ -1,6 +1,7 @@
 // The items of the user menu that manage a member: nickname, roles and sanctions.
 import { giveRole, setMemberFlags, timeOut } from "../../actions/guilds/guilds.ts";
 import type { Id } from "../../core/api/types.ts";
+import { desk } from "../../i18n/desk.ts";
 import { profile } from "../../i18n/profile.ts";
 import { userProfile } from "../../i18n/userProfile.ts";
 import { guilds, memberOf } from "../../store/guilds/guilds.ts";
@@ -41,6 +42,14 @@ function verificationItem(guildId: Id, userId: Id): MenuItem | undefined {
   const flags = member.flags ?? 0;
   const run = () => void attempt(() => setMemberFlags(guildId, userId, flags ^ BYPASSES_VERIFICATION));
   return { text: text.bypassVerification, fold: "phone", toggle: true, checked: Boolean(flags & BYPASSES_VERIFICATION), run };
+}
+
+export function guestSanctions(guildId: Id, userId: Id): Section {
+  const moderate = (what: "messages" | "ban") => () => openDialog({ kind: "moderate", guildId, userId, what });
+  return [
+    mayIn(guildId, "MANAGE_MESSAGES") && { text: desk.act.messages.button, icon: "trash", bad: true, run: moderate("messages") },
+    moderationRights(guildId, userId).ban && { text: profile.ban, icon: "ban", bad: true, run: moderate("ban") },
+  ];
 }
 
 export function memberSections(guildId: Id, userId: Id): Section[] {

@@ -20,7 +20,7 @@ import { copyIdItem } from "../shell/copyId.ts";
 import { joinSections, type Section } from "../shell/sections.ts";
 import { hideProfile, showProfile, shownProfile } from "./profile.ts";
 import { callUser, closeOverlays, editProfile, messageUser, sendFriendRequest } from "./contact.ts";
-import { memberSections } from "./memberItems.tsx";
+import { guestSanctions, memberSections } from "./memberItems.tsx";
 import { canMessage, hasAccount, sharesOnlyCall } from "./rights.ts";
 import type { UserTarget } from "./userMenu.ts";
 import { voiceItems } from "./voiceItems.ts";
@@ -36,7 +36,10 @@ export function userSections(target: UserTarget): Section[] {
   const profileItem: Section = [
     !isProfileOpen(id) && { text: text.profile, icon: "user", run: () => showProfile(id, guildId, at) },
   ];
-  if (sharesOnlyCall(id)) return [[...profileItem, mentionItem(id, guildId)], voiceItems(id, guildId)];
+  if (sharesOnlyCall(id)) {
+    const sanctions = guildId ? guestSanctions(guildId, id) : [];
+    return [[...profileItem, mentionItem(id, guildId)], voiceItems(id, guildId), sanctions];
+  }
   if (!hasAccount(id)) return [profileItem];
   return [
     [...profileItem, ...contactItems(target)],

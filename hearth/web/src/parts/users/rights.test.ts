@@ -44,3 +44,13 @@ test.each<[Name, Name, string]>([
 test("nothing is offered while a member of a large guild is not loaded", () => {
   expect(offered("moderator", "unknown", true)).toBe("");
 });
+
+test("a guest can be banned while they are in the call, and not afterward", () => {
+  offered("moderator", "member");
+  const guest = { user: { ...user("unknown"), guest: true }, roles: [] };
+  const state = { guild_id: GUILD, user_id: USERS.unknown, session_id: "s", member: guest };
+  apply("VOICE_STATE_UPDATE", { ...state, channel_id: "200" });
+  expect(moderationRights(GUILD, USERS.unknown).ban).toBe(true);
+  apply("VOICE_STATE_UPDATE", { ...state, channel_id: null });
+  expect(Object.values(moderationRights(GUILD, USERS.unknown))).not.toContain(true);
+});

@@ -7,6 +7,7 @@ import { guilds, memberOf } from "../../store/guilds/guilds.ts";
 import { isBlocked } from "../../store/users/relationships.ts";
 import { myId } from "../../store/users/session.ts";
 import { isDeleted, users } from "../../store/users/users.ts";
+import { voiceOf } from "../../store/voice/voice.ts";
 import { rankOf } from "../moderation/members/rights.ts";
 import { isGuestPage } from "../../core/shell/storage.ts";
 
@@ -18,7 +19,11 @@ export const hasAccount = (id: Id): boolean => !users[id]?.imported && !isDelete
 
 export const canMessage = (id: Id): boolean => id !== myId() && hasAccount(id) && !isBlocked(id);
 
+/** A guest's account ends with their call, so no sanction reaches them afterward. */
+export const isFormerGuest = (guildId: Id, id: Id): boolean => Boolean(users[id]?.guest) && !voiceOf(guildId, id);
+
 export function moderationRights(guildId: Id, id: Id): Record<"rename" | "timeout" | "kick" | "ban", boolean> {
+  if (isFormerGuest(guildId, id)) return { rename: false, timeout: false, kick: false, ban: false };
   const member = memberOf(guildId, id);
   const world = worldOf(guildId);
   if (!member || !world) {

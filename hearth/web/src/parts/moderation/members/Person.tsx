@@ -26,6 +26,7 @@ import styles from "./desk.module.css";
 import { History, Messages, Notes } from "./PersonLists.tsx";
 import { PersonName } from "./PersonName.tsx";
 import { rankOf } from "./rights.ts";
+import { isFormerGuest } from "../../users/rights.ts";
 import { Signals } from "./Signals.tsx";
 import { daysAgo, listed } from "./words.ts";
 import { LoadError } from "../../../ui/loading/LoadError.tsx";
@@ -54,7 +55,8 @@ export function Person(props: { guildId: Id; userId: Id; onClose: () => void }):
   createEffect(on(lastAudit, (entry) => entry?.guild_id === guildId && entry.target_id === userId && reload(), { defer: true }));
 
   const other = userId !== myId();
-  const below = () => other && (!isMember() || rankOf(guildId, myId()) > rankOf(guildId, userId));
+  const isReachable = () => !isFormerGuest(guildId, userId) || person()?.banned;
+  const below = () => other && isReachable() && (!isMember() || rankOf(guildId, myId()) > rankOf(guildId, userId));
   const flagged = () => person()?.signals.includes("flagged") ?? false;
   const flag = () => attempt(async () => reported(guildId, await actOn(guildId, [userId], { action: flagged() ? "unflag" : "flag" }))).then(() => refetch());
   const tabs = (): [Tab, string][] => {

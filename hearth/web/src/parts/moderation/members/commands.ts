@@ -16,7 +16,7 @@ import { allows } from "../../messages/selection/choose.ts";
 import { askToDelete } from "../../messages/selection/remove.ts";
 import { isLeaving } from "../../messages/undo.ts";
 import { openDialog } from "../../shell/dialogs.ts";
-import { moderationRights } from "../../users/rights.ts";
+import { isFormerGuest, moderationRights } from "../../users/rights.ts";
 
 const MAX_TIMEOUT_S = 28 * 86_400;
 
@@ -30,7 +30,7 @@ async function findByName(guildId: Id, name: string, reason: string): Promise<Id
 function mayTarget(command: ModeratorCommand, guildId: Id, userId: Id): boolean {
   if (command === "purge") return userId !== myId();
   // A large community's members aren't all loaded, so the server decides.
-  if (!memberOf(guildId, userId) && guilds[guildId]?.large) return true;
+  if (!memberOf(guildId, userId) && guilds[guildId]?.large) return !isFormerGuest(guildId, userId);
   return moderationRights(guildId, userId)[command];
 }
 

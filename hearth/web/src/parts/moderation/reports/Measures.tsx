@@ -15,6 +15,7 @@ import { navigate } from "../../../ui/router.ts";
 import { say } from "../../../ui/toast.tsx";
 import { rankOf } from "../members/rights.ts";
 import { confirm, openDialog } from "../../shell/dialogs.ts";
+import { isFormerGuest } from "../../users/rights.ts";
 import styles from "./cases.module.css";
 
 const text = cases.measures;
@@ -29,7 +30,7 @@ export function Measures(props: { guildId: Id; userId?: Id; channelId?: Id | nul
   const [exists] = createBackgroundResource(canLookUp, () => messageExists(channelId as Id, messageId as Id));
   const isGone = () => wasDeleted() || loaded(exists) === false;
   const run = () => remove({ id: props.messageId, channel_id: props.channelId } as Message).then(() => say(text.deleted));
-  const below = () => props.userId && rankOf(props.guildId, myId()) > rankOf(props.guildId, props.userId);
+  const below = () => props.userId && !isFormerGuest(props.guildId, props.userId) && rankOf(props.guildId, myId()) > rankOf(props.guildId, props.userId);
   const offered = () => [...(props.rename ? [["rename", "MANAGE_NICKNAMES"] as const] : []), ...MEASURES].filter(([, needs]) => below() && mayIn(props.guildId, needs));
   return (
     <div class={styles.measures} data-free>
