@@ -21,6 +21,7 @@ EXCEPTIONS = {
     "login_with_backup_code writes": "A used code without a token equals a lost response.",
     "login_with_totp writes": "A used code without a token equals a lost response.",
     "register writes": "The second write is the token. Without it, the new member logs in.",
+    "stay_as_member writes": "The visit's row stays to the end, and a job deletes what is left.",
 }
 """Operations that need no outbox entry, with the reason."""
 
@@ -30,8 +31,7 @@ get_voice_remote_status link_identity login_with_passkey login_with_sso pair_voi
 prove_with_passkey prove_with_sso put_import_piece register_with_sso resend_verification
 send_voice_remote_signal set_voice_remote_activity start_my_sso start_sso_login verify_email
 approve_login_code check_login_code claim_login_code login_with_code create_recovery_key
-register_with_passkey start_passkey_signup admit_guest deny_knock remove_guest stay_as_member
-download_character_avatar
+register_with_passkey start_passkey_signup download_character_avatar
 """
 """Operations whose sample is rejected."""
 

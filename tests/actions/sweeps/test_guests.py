@@ -7,17 +7,30 @@ import re
 from collections import defaultdict
 from contextlib import suppress
 
+import msgspec
 import pytest
 
 from hearth.core.errors import MISSING_ACCESS, ApiError
 from hearth.core.events.base import Event
 from hearth.core.operations import OPERATIONS
+from hearth.net.gateway.commands import commands_by_opcode, handle_command
+from hearth.net.gateway.protocol import (
+    CLIENT_OPCODES,
+    HEARTBEAT,
+    IDENTIFY,
+    QOS_HEARTBEAT,
+    READ_MARKS,
+    RESUME,
+    GatewayCommand,
+)
 from hearth.runtime.dispatch import dispatch_operation
 from tests.support.actions.app import TEXT, AppHarness
 from tests.support.actions.crashes import settle
 from tests.support.actions.listeners import Listener, open_hub
-from tests.support.sweeps.recipes import RECIPES
-from tests.support.sweeps.requests import client_operations
+from tests.support.growth.cases import all_cases
+from tests.support.growth.recipes import GROWTH_RECIPES
+from tests.support.sweeps.account_recipes import ACCOUNT_SAMPLES
+from tests.support.sweeps.requests import Request, client_operations
 from tests.support.sweeps.samples import samples
 from tests.support.sweeps.tenant import Tenant
 
@@ -34,17 +47,30 @@ OPEN_EVENTS = """
     VOICE_STATE_UPDATE
 """
 
-VIEW_EVENTS = (
-    "CHANNEL_CREATE CHANNEL_DELETE CHANNEL_UPDATE GUILD_DELETE GUILD_ROLE_UPDATE GUILD_UPDATE"
-)
+VIEW_EVENTS = """
+    CHANNEL_CREATE CHANNEL_DELETE CHANNEL_UPDATE GUILD_CREATE GUILD_DELETE GUILD_ROLE_UPDATE
+    GUILD_UPDATE
+"""
 """These are never passed on. The gateway makes them when a guest's view changes."""
 
 HINT = "Test its parameters and its data in tests/actions/voice/test_guest_view.py, then list it."
 
-BY_SUBJECT = defaultdict[str, list[str]](list)
+BY_SUBJECT = defaultdict[str, list[Request]](list)
 for _name in client_operations():
-    if not OPERATIONS[_name].path.startswith("/console"):
-        BY_SUBJECT[OPERATIONS[_name].handler.__module__.split(".")[2]].append(_name)
+    _subject = OPERATIONS[_name].handler.__module__.split(".")[2]
+    BY_SUBJECT[_subject] += [r for r in ACCOUNT_SAMPLES if r.name == _name] or samples(_name)
+# The console's routes only pass a call on to these.
+for _case in all_cases():
+    if _case.request and _case.request.by == "operator" and _case.label in OPERATIONS:
+        BY_SUBJECT["console"].append(_case.request)
+
+
+async def unknown(tenant: Tenant) -> int:
+    return 1
+
+
+RECIPES = GROWTH_RECIPES | {"pack": unknown, "ticket": unknown}
+"""Two downloads need objects that only a running server has."""
 
 
 def subclasses(kind: type[Event]) -> set[type[Event]]:
@@ -69,15 +95,32 @@ async def test_all_other_operations_are_refused_before_they_begin(app: AppHarnes
     await app.assert_unchanged(before, "call")
 
 
+async def test_all_other_gateway_commands_do_nothing(tenant: Tenant) -> None:
+    app, hub, commands = tenant.app, open_hub(tenant.app), commands_by_opcode()
+    # The connection handles the rest. `tests/support/integration/guests.py` sends read marks.
+    assert CLIENT_OPCODES - {*commands} == {HEARTBEAT, QOS_HEARTBEAT, IDENTIFY, RESUME, READ_MARKS}
+    guild_id, host_id = await tenant.id("guild"), await tenant.id("user")
+    guest_id = await app.add_guest(await tenant.id("voice"), host_id=host_id, guild_id=guild_id)
+    guest = Listener(hub, guest_id, is_guest=True)
+    await guest.join(guild_id)
+    for opcode, operation in commands.items():
+        for request in [] if operation.guests else samples(operation.name):
+            body = request.fill((await tenant.prepare(request)).__getitem__)["body"]
+            app.take_events()
+            guest.take()
+            command = GatewayCommand(opcode, msgspec.json.encode(body))
+            assert await handle_command(hub, guest.session, command, "")
+            await settle(app)
+            assert (guest.take(), app.take_events()) == ([], []), operation.name
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("subject", sorted(BY_SUBJECT))
 async def test_no_operation_of_others_shows_a_guest_a_mark(tenant: Tenant, subject: str) -> None:
     app, hub, leaks = tenant.app, open_hub(tenant.app), list[str]()
     accepted = 0
     known_events = {*OPEN_EVENTS.split(), *VIEW_EVENTS.split()}
-    for request in (each for name in BY_SUBJECT[subject] for each in samples(name)):
-        if not {slot.kind for slot in request.slots()} <= {*RECIPES, "name"}:
-            continue
+    for request in BY_SUBJECT[subject]:
         home = Tenant(app, RECIPES)
         guild_id, host_id = await home.id("guild"), await home.id("user")
         channel = await home.call("create_guild_channel", {"name": "call", "type": 2})

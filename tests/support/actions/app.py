@@ -288,6 +288,7 @@ class AppHarness:
     async def call(
         self,
         name: str,
+        /,
         who: int,
         body: Any = None,
         *,

@@ -36,7 +36,7 @@ LINEAR = {
     "It compares names. An index of them would cost every community memory.": """
         search_guild_members no match, request_guild_members no match, look_up_search_users,
         find_accounts no match, search_my_guilds_members no match, search_my_guilds_members query,
-        knock
+        admit_guest
     """,
     "It lists the threads that the caller can see, which the search index doesn't know.": """
         guild_search, global_search, search_archive
@@ -107,9 +107,7 @@ UNMEASURED = {
     """,
     "It needs a restored backup.": "lift_guild_restriction, store_kept_restrictions",
     "It wraps an operation that is measured.": "call_in_console, export_guild_for_download",
-    "It needs a visitor who is waiting or has been let in. `knock` measures their request.": """
-        admit_guest, deny_knock, drop_knock, erase_guest, remove_guest, renew_knock, stay_as_member
-    """,
+    "It is a step of a visit, whose requests are measured.": "drop_knock, erase_guest, renew_knock",
     "It keeps the state of a call in memory, by its ID.": """
         adopt_voice, close_abandoned_stage,
         end_blocked_call, end_call, end_ringing, enter_voice, find_voice_node,

@@ -8,6 +8,7 @@ from typing import Any
 from hearth.core.guilds.partial import MAX_REPLICATED_MEMBERS
 from hearth.core.operations import OPERATIONS
 from hearth.core.permissions import P
+from hearth.net.gateway.protocol import READ_MARKS
 from tests.support.harness import Client, Gateway, Server
 from tests.support.integration.guilds import GuildEnv
 from tests.support.sweeps.requests import client_operations
@@ -74,6 +75,9 @@ class Visit:
                 path = re.sub(r"{(\w+)}", lambda name: str(ids.get(name[1], 1)), operation.path)
                 response = await self.guest.call(operation.method, path)
                 assert response.status == 403, (operation.name, response.body)
+        assert self.guest.gateway is not None
+        mark = {"channel_id": self.voice, "message_id": self.old, "read_at": 1}
+        await self.guest.gateway.send(READ_MARKS, {"nonce": 1, "read_states": [mark]})
         page = await self.guest.get(f"/channels/{self.voice}/messages")
         assert {message["content"] for message in page.body} == {"Welcome"}
         self.heard.append(page.body)
@@ -84,6 +88,7 @@ class Visit:
         assert before is not None
         before.cut()
         await before.close()
+        assert READ_MARKS not in {each["op"] for each in before.others}
         self.heard += before.dispatches
         return before
 

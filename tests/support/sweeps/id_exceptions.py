@@ -54,12 +54,13 @@ NOT_SWEPT = {
     r"subscribe_guilds body.focus\S*": "The gateway applies it, and has its own leak test.",
     r"create_channel_invite body.target_user_id": "A valid request needs a running stream.",
     r"(withdraw_)?knock path.code": "It is the credential, and identifies its channel.",
-    r"(admit_guest|deny_knock|remove_guest) \S+": "It needs a visitor. `test_knocks.py` tries it.",
+    r"stay_as_member body.invite": "It is the credential, and identifies its guild.",
     r"create_gif_upload path.channel_id": "A valid request needs a GIF provider.",
 }
 """Fields that aren't replaced."""
 
 IGNORED = {
+    r"remove_guest path.user_id": "A guest who isn't there counts as removed.",
     r"(\w+_search|list_(messages|recent_mentions|moderator_actions|guild_audit_log_entries)"
     r"|look_up_search_users|invite_resolve|get_user_profile) query\S+"
     r"|undo_moderator_actions body.user_id"
@@ -117,6 +118,7 @@ REFERENCES = {
 """Fields that may refer to a foreign object, if they reveal no other one and change none."""
 
 SHARED = {
+    r"remove_guest path.user_id hidden": "Like a kick, it works wherever its target is.",
     r"(invite_resolve|accept_invite|greet_imported_author|get_guild_template"
     r"|create_guild_from_template) path.code": "The code is a link for strangers.",
     r"get_oauth2_request query.client_id": "Anyone can add a public bot.",

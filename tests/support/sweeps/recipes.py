@@ -205,6 +205,27 @@ async def listener(tenant: Tenant) -> int:
 
 
 @recipe
+async def knock(tenant: Tenant) -> Any:
+    guild_id = await tenant.id("guild")
+    leader, key = tenant.app.leader_of(guild_id), str(tenant.app.leader.make_id()).zfill(22)
+    await tenant.call("knock", {"key": key}, by="anonymous", code="{guest_link}")
+    *_, knock_id = leader.voice.knocks[guild_id]
+    return {"id": knock_id, "key": key}
+
+
+@recipe
+async def guest(tenant: Tenant) -> int:
+    waiting = await knock(tenant)
+    await tenant.call("admit_guest", by="connected", channel_id="{voice}", knock=waiting["id"])
+    form = {"key": waiting["key"]}
+    admitted = await tenant.call("knock", form, by="anonymous", code="{guest_link}")
+    principal = await tenant.app.leader.tokens.authenticate(admitted["token"])
+    assert principal is not None
+    tenant.app.principals[principal.user_id] = principal
+    return principal.user_id
+
+
+@recipe
 async def mention(tenant: Tenant) -> Any:
     message = await tenant.get("member_message")
     while await unread.step(tenant.app.leader):
