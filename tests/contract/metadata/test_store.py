@@ -71,6 +71,7 @@ async def test_every_record_type_can_be_saved_and_read(populated: SqlMetadataSto
 
 async def test_a_feed_is_due_until_it_is_postponed(populated: SqlMetadataStore) -> None:
     now_ms, partitions = 1 << 41, {partition_of(GUILD)}
+    assert await populated.list_channel_feeds(CHANNEL) == [feed]
     assert await populated.due_feeds(now_ms, now_ms + 1, 1, partitions) == [feed]
     assert await populated.due_feeds(now_ms, now_ms + 1, 1, set()) == []
     await populated.postpone_feeds([feed.id], now_ms + 1)

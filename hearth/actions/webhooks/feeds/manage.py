@@ -9,7 +9,13 @@ from hearth.actions.threads.forum_tags import validate_tags
 from hearth.actions.webhooks.feeds.downloads import Preview
 from hearth.actions.webhooks.feeds.polling import start_check
 from hearth.actions.webhooks.feeds.posting import get_mentionable_role_id
-from hearth.actions.webhooks.feeds.reader import find_channels_with, new_feed, read_feed, unseal_url
+from hearth.actions.webhooks.feeds.reader import (
+    find_duplicates,
+    has_duplicate,
+    new_feed,
+    read_feed,
+    unseal_url,
+)
 from hearth.actions.webhooks.scopes import WebhookScope
 from hearth.actions.webhooks.webhooks import (
     list_managed_webhooks,
@@ -102,9 +108,9 @@ async def preview_feed(scope: ChannelScope, body: FeedAddress) -> FeedPreviewObj
         may_be_secret=not is_public_url(url) and not has_login(url),
         is_site_feed=is_wider_than_page(url, feed_url),
     )
-    managed_ids = {webhook.channel_id for webhook in list_managed_webhooks(scope)}
-    channel_ids = await find_channels_with(runtime, scope.snapshot, feed)
-    result.channel_ids = [str(id) for id in sorted(channel_ids & managed_ids)]
+    same_ids = find_duplicates(runtime, feed, await runtime.metadata.list_feeds(scope.guild.id))
+    channel_ids = {each.channel_id for each in list_managed_webhooks(scope) if each.id in same_ids}
+    result.channel_ids = [str(id) for id in sorted(channel_ids)]
     if document.entries:
         entry = document.entries[0]
         published_at = timestamp(entry.published_ms) if entry.published_ms else None
@@ -270,7 +276,7 @@ async def _require_feed(scope: WebhookScope) -> Feed:
 
 
 async def _reject_duplicate(scope: GuildScope, feed: Feed, channel_id: int) -> None:
-    if channel_id in await find_channels_with(scope.runtime, scope.snapshot, feed):
+    if await has_duplicate(scope.runtime, feed, channel_id):
         text = "This channel already has that feed."
         raise invalid_form((("channel_id",), "FEED_DUPLICATE", text))
 

@@ -16,7 +16,7 @@ from hearth.actions.webhooks.feeds.posting import (
     post_feed_entry,
     set_feed_avatar,
 )
-from hearth.actions.webhooks.feeds.reader import find_channels_with, read_feed, unseal_url
+from hearth.actions.webhooks.feeds.reader import has_duplicate, read_feed, unseal_url
 from hearth.core.errors import TAG_REQUIRED, ApiError
 from hearth.core.operations import SYSTEM
 from hearth.core.ports.errors import StorageError, failure_reason
@@ -149,11 +149,7 @@ async def _reject_duplicate(runtime: Runtime, feed: Feed) -> None:
     """Raise if a web page has led to a feed that the channel already has."""
     snapshot = (await runtime.load_aggregate(feed.guild_id)).snapshot
     webhook = snapshot and snapshot.webhooks.get(feed.id)
-    if (
-        snapshot
-        and webhook
-        and webhook.channel_id in await find_channels_with(runtime, snapshot, feed)
-    ):
+    if webhook and await has_duplicate(runtime, feed, webhook.channel_id):
         raise FeedError("duplicate")
 
 

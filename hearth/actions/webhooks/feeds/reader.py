@@ -2,12 +2,12 @@
 
 import asyncio
 import hashlib
+from collections.abc import Iterable
 
 from msgspec.structs import replace
 
 from hearth.actions.webhooks.feeds.downloads import Download, Preview, download
 from hearth.core.encryption import unseal
-from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.files.image_processor import InvalidImageError
 from hearth.core.webhooks.feeds.candidates import (
     build_webfinger_url,
@@ -48,15 +48,21 @@ def unseal_url(runtime: Runtime, feed: Feed) -> str | None:
     return None if url is None else url.decode()
 
 
-async def find_channels_with(runtime: Runtime, snapshot: Snapshot, feed: Feed) -> set[int]:
-    """Return the channels in which another feed has the same URL."""
+def find_duplicates(runtime: Runtime, feed: Feed, others: Iterable[Feed]) -> set[int]:
+    """Return the IDs of the other feeds that have the same URL."""
     url = unseal_url(runtime, feed)
-    channel_ids: set[int] = set()
-    for other in await runtime.metadata.list_feeds(snapshot.required_guild.id):
-        webhook, other_url = snapshot.webhooks.get(other.id), unseal_url(runtime, other)
-        if other.id != feed.id and webhook and url and other_url and is_same_feed(url, other_url):
-            channel_ids.add(webhook.channel_id)
-    return channel_ids
+    ids: set[int] = set()
+    for other in others:
+        other_url = unseal_url(runtime, other)
+        if other.id != feed.id and url and other_url and is_same_feed(url, other_url):
+            ids.add(other.id)
+    return ids
+
+
+async def has_duplicate(runtime: Runtime, feed: Feed, channel_id: int) -> bool:
+    """Return whether another feed in a channel has the same URL."""
+    others = await runtime.metadata.list_channel_feeds(channel_id)
+    return bool(find_duplicates(runtime, feed, others))
 
 
 async def read_feed(runtime: Runtime, feed: Feed, preview: Preview | None = None) -> Reading:

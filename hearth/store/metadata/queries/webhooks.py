@@ -64,6 +64,11 @@ class WebhookQueries(BaseQueries):
         clause = "WHERE id IN (SELECT id FROM webhooks WHERE guild_id = ?) ORDER BY id"
         return await self._few(FEEDS, clause, guild_id)
 
+    async def list_channel_feeds(self, channel_id: int) -> list[Feed]:
+        """Return a channel's feeds, oldest first."""
+        clause = "WHERE id IN (SELECT id FROM webhooks WHERE channel_id = ?) ORDER BY id"
+        return await self._few(FEEDS, clause, channel_id)
+
     async def due_feeds(
         self, wall_ms: int, latest_ms: int, limit: int, partitions: PartitionFilter = None
     ) -> list[Feed]:
