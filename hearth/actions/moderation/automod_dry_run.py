@@ -13,7 +13,6 @@ from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.member_table import copy_members
 from hearth.core.guilds.members import Member
 from hearth.core.messages.models import USER_MESSAGE_TYPES, Message, shown_character
-from hearth.core.moderation.automod.budget import BudgetExceededError
 from hearth.core.moderation.automod.keywords import AutomodMatch, KeywordMatcher
 from hearth.core.moderation.automod.models import (
     AutomodDryRunObject,
@@ -39,7 +38,7 @@ from hearth.core.rate_limits import Rate
 from hearth.core.text.message_parts import TextPart, message_parts
 from hearth.core.users.models import User, user_object
 from hearth.runtime.scopes import GuildScope
-from hearth.runtime.state.automod import automod_threads, match_in_thread
+from hearth.runtime.state.automod import automod_threads, match_many
 
 SAMPLE_SIZE = 1000
 """Number of messages that a dry run reads."""
@@ -111,19 +110,15 @@ async def _scan_messages(
         await scope.runtime.load.yield_if_due()
 
     detector = SpamDetector()
-
-    async def match(post: AutomodPost) -> AutomodMatch | None:
-        try:
-            return await match_in_thread(partial(match_post, rule, matcher, detector, post))
-        except BudgetExceededError:
-            return AutomodMatch()  # The rule would refuse this message too.
-
-    violations: list[tuple[Message, Violation]] = []
-    # One turn for each message lets the community's own messages go in between.
-    for message, post in posts:
-        found = await match(post)
-        if found is not None:
-            violations.append((message, Violation(rule, found, post.submission.text)))
+    matches = await match_many(
+        [partial(match_post, rule, matcher, detector, post) for _, post in posts],
+        unfinished=AutomodMatch(),  # The rule would refuse such a message too.
+    )
+    violations = [
+        (message, Violation(rule, match, post.submission.text))
+        for (message, post), match in zip(posts, matches, strict=True)
+        if match is not None
+    ]
     result = [
         _serialize_violation(violation, scope.aggregate.user(message.author_id), message)
         for message, violation in violations[::-1][:MAX_LISTED_MATCHES]

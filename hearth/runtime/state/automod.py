@@ -2,7 +2,7 @@
 
 import asyncio
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import partial
 from typing import TypeVar
 
@@ -18,6 +18,9 @@ T = TypeVar("T")
 QUICK_CPU_S = 0.02
 QUICK_PASS_STEPS = 2_000_000
 """A quick match ends after that much CPU time, or before a pass that could take this many steps."""
+
+TURN_CPU_S = 0.005
+"""A turn starts no further match after that much CPU time."""
 
 automod_threads = FairQueue(2, per_person=1, per_community=1)
 """Compiles rules, and matches whatever is too much for the event loop, but quick."""
@@ -45,6 +48,34 @@ async def match_in_thread(match: Callable[[Budget], T]) -> T:
         return await automod_threads.run(lambda: match(_QuickBudget()))
     except BudgetExceededError:
         return await slow_automod_thread.run(lambda: match(Budget()))
+
+
+async def match_many(matches: Sequence[Callable[[Budget], T]], *, unfinished: T) -> list[T]:
+    """Like `match_in_thread`, but quick matches share a turn, which costs more than most of them.
+
+    A match that exceeds its whole budget has the result `unfinished`.
+    """
+    results: list[T] = []
+
+    def take_turn() -> None:
+        deadline_s = time.thread_time() + TURN_CPU_S
+        for match in matches[len(results) :]:
+            results.append(match(_QuickBudget()))
+            if time.thread_time() > deadline_s:
+                return
+
+    def match_slowly() -> T:
+        try:
+            return matches[len(results)](Budget())
+        except BudgetExceededError:
+            return unfinished
+
+    while len(results) < len(matches):
+        try:
+            await automod_threads.run(take_turn)
+        except BudgetExceededError:
+            results.append(await slow_automod_thread.run(match_slowly))
+    return results
 
 
 class AutomodState:

@@ -7,8 +7,10 @@ from msgspec.structs import replace
 
 from hearth.actions.moderation import automod_dry_run
 from hearth.core.errors import INVALID_FORM, MESSAGE_BLOCKED, ApiError
+from hearth.core.moderation.automod.budget import MAX_STEPS
 from hearth.core.moderation.automod.keywords import KeywordMatcher
-from hearth.runtime.state.automod import automod_threads
+from hearth.runtime.state import automod
+from hearth.runtime.state.automod import QUICK_PASS_STEPS, automod_threads, match_many
 from tests.support.actions.app import ANN, BOB, GUILD, TEXT
 from tests.support.actions.automod import ALERT, CATS, rule
 
@@ -89,3 +91,22 @@ async def test_a_dry_run_over_names_lets_messages_go_in_between(app, monkeypatch
     result = await app.call("dry_run_auto_moderation_rule", ANN, body, guild_id=GUILD)
     assert result["caught"] == 1
     assert run.await_count > result["checked"] > 1
+
+
+def costing(steps):
+    return lambda budget: budget.spend(steps) or steps
+
+
+@pytest.mark.parametrize(("turn_cpu_s", "turns"), [(60, 1), (-1, 20)])
+async def test_quick_matches_share_a_turn_until_its_time_is_up(monkeypatch, turn_cpu_s, turns):
+    run = AsyncMock(wraps=automod_threads.run)
+    monkeypatch.setattr(automod_threads, "run", run)
+    monkeypatch.setattr(automod, "TURN_CPU_S", turn_cpu_s)
+    assert await match_many([*map(costing, range(20))], unfinished=None) == [*range(20)]
+    assert run.await_count == turns
+
+
+async def test_slow_and_unfinished_matches_keep_their_places():
+    slow = QUICK_PASS_STEPS + 1
+    matches = [*map(costing, (1, slow, MAX_STEPS + 1, 2))]
+    assert await match_many(matches, unfinished=None) == [1, slow, None, 2]
