@@ -4,8 +4,9 @@ from collections.abc import Iterable
 from enum import IntEnum
 from typing import Annotated, Any, Literal
 
-from msgspec import UNSET, Meta, Struct, UnsetType
+from msgspec import UNSET, Meta, Raw, Struct, UnsetType, json, msgpack
 
+from hearth.core.caches import ByteCache
 from hearth.core.guilds.display_names import name_limits, text_channel_name
 from hearth.core.guilds.member_lists import member_list_id, visibility_key
 from hearth.core.guilds.settings import Setting, requested_values
@@ -237,6 +238,27 @@ def overwrite_object(overwrite: Overwrite) -> OverwriteObject:
     )
 
 
+class _RenderedOverwrites(Struct, gc=False):
+    """The parts of a channel's object that depend only on its overwrites."""
+
+    json: Raw
+    member_list_id: str = ""
+    """Empty until an event needs it, because the hash is slow."""
+
+
+_rendered_overwrites = ByteCache(4 << 20)
+"""Has room for a full guild. Without it, overwrites are most of the work of rendering one."""
+
+
+def _render_overwrites(overwrites: tuple[Overwrite, ...]) -> _RenderedOverwrites:
+    key = msgpack.encode(overwrites)
+    rendered = _rendered_overwrites.get(key)
+    if rendered is None:
+        rendered = _RenderedOverwrites(Raw(json.encode([*map(overwrite_object, overwrites)])))
+        _rendered_overwrites.put(key, rendered, len(key) + len(rendered.json))
+    return rendered
+
+
 class ChannelArchiveObject(Struct, gc=False):
     """Whether a published channel includes bots and webhooks, and lets readers join."""
 
@@ -264,7 +286,7 @@ class ChannelObject(Struct, gc=False, kw_only=True):
     name: str
     position: int
     parent_id: str | None
-    permission_overwrites: list[OverwriteObject]
+    permission_overwrites: Annotated[Raw, documented_as(list[OverwriteObject])]
     nsfw: bool
     flags: int
     topic: str | UnsetType | None = UNSET
@@ -308,6 +330,7 @@ def channel_object(
     in_event: bool = False,
 ) -> ChannelObject:
     """Serialize a guild channel. `in_event` adds the member list ID."""
+    overwrites = _render_overwrites(channel.overwrites)
     rendered = ChannelObject(
         id=str(channel.id),
         type=channel.type,
@@ -315,7 +338,7 @@ def channel_object(
         name=channel.name,
         position=channel.position,
         parent_id=None if channel.parent_id is None else str(channel.parent_id),
-        permission_overwrites=[overwrite_object(overwrite) for overwrite in channel.overwrites],
+        permission_overwrites=overwrites.json,
         nsfw=channel.nsfw,
         flags=channel.flags,
     )
@@ -332,7 +355,9 @@ def channel_object(
     if channel.bridge is not None:
         rendered.bridged = True
     if in_event:
-        rendered.member_list_id = member_list_id(visibility_key(channel.overwrites))
+        if not overwrites.member_list_id:
+            overwrites.member_list_id = member_list_id(visibility_key(channel.overwrites))
+        rendered.member_list_id = overwrites.member_list_id
     if kind != ChannelType.GUILD_VOICE:
         rendered.topic = channel.topic
     elif channel.voice_encryption in ("off", "required"):

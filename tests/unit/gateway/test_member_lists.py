@@ -546,3 +546,15 @@ def test_a_subscription_changes_only_the_sent_fields() -> None:
 def test_invalid_ranges_are_rejected(channels: str) -> None:
     with pytest.raises(msgspec.ValidationError):
         msgspec.json.decode(f'{{"channels":{channels}}}', type=GuildSubscription, strict=False)
+
+
+def test_a_rendered_channel_shows_every_change_of_its_overwrites() -> None:
+    for id, kind, allow, deny in (5, 0, 1024, 0), (5, 0, 0, 1024), (5, 1, 0, 1024), (6, 1, 0, 1024):
+        overwrites = (Overwrite(id, kind, allow, deny),)
+        channel = Channel(id=2, guild_id=1, type=0, name="a", overwrites=overwrites)
+        channel_object(channel)  # This fills the cache, but without the list's ID.
+        rendered = channel_object(channel, in_event=True)
+        assert rendered.member_list_id == member_list_id(visibility_key(overwrites))
+        assert msgspec.json.decode(rendered.permission_overwrites) == [
+            {"id": str(id), "type": kind, "allow": str(allow), "deny": str(deny)}
+        ]
