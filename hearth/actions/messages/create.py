@@ -13,7 +13,6 @@ not outlast a rejected request registers its inverse in `scope.rollback`.
 
 import secrets
 from collections.abc import Mapping
-from functools import partial
 from typing import Any
 
 from msgspec import UnsetType
@@ -25,6 +24,7 @@ from hearth.actions.messages.automod_actions import ViolationLocation, executing
 from hearth.actions.messages.bridge import bridge_mark
 from hearth.actions.messages.characters import resolve_character
 from hearth.actions.messages.components import require_bot_for_components
+from hearth.actions.messages.dice import count_roll, restore_roll_count
 from hearth.actions.messages.dm_access import open_dm_for_all
 from hearth.actions.messages.expressions.emoji_access import with_usable_emojis
 from hearth.actions.messages.expressions.stickers import resolve_stickers
@@ -53,7 +53,6 @@ from hearth.actions.messages.retries import find_original, get_retry_key, has_la
 from hearth.actions.messages.slow_mode import check_slow_mode, enforce_slow_mode
 from hearth.actions.messages.thread_activity import prepare_thread_for_message, require_unlocked
 from hearth.core.bots.components.messages import get_requested_text, with_components
-from hearth.core.counters import CounterValue
 from hearth.core.errors import (
     EMPTY_MESSAGE,
     NO_REPLY_WITHOUT_HISTORY,
@@ -100,9 +99,6 @@ SETTABLE_FLAGS = (
     MessageFlag.SUPPRESS_EMBEDS | MessageFlag.SUPPRESS_NOTIFICATIONS | MessageFlag.IS_VOICE_MESSAGE
 )
 """Flags that a client may set. Other bits are ignored."""
-
-_ROLL_COUNT_TTL_S = 86_400
-"""After this long without a roll, a player's rolls count from 1 again."""
 
 _NO_MENTIONS = ParsedMentions()
 
@@ -280,6 +276,7 @@ async def _compose(
     content, dice = strip_content(body.content), None
     if body.roll:
         dice, content = parse_roll(content)
+        await restore_roll_count(scope)
     content = await with_usable_emojis(scope, content)
     if body.message_reference is not None:
         await preload_messages(scope, [(scope.channel.id, body.message_reference.message_id)])
@@ -331,22 +328,10 @@ async def _compose(
         # Roll after automod, or a keyword rule could reveal a result, or block the unwanted ones.
         roll = roll_dice(dice, secrets.randbelow)
         content = roll_content(roll, label=content)
-        message = replace(message, content=content, roll=roll, roll_number=_count_roll(scope))
+        message = replace(message, content=content, roll=roll, roll_number=count_roll(scope))
     if previews:
         message = with_previews(message, previews)
     return with_components(message, body, interactive=is_interactive(message)), referenced
-
-
-def _count_roll(scope: ChannelScope) -> int:
-    """Return the number of the caller's new roll in this channel."""
-    counts, now = scope.runtime.counters.calls, scope.runtime.clock.now()
-    key = "roll", scope.channel.id, scope.caller.user_id
-    counts.prune(now)
-    previous = counts.get(key, now)
-    number = 1 if previous is None else previous.amount + 1
-    counts.put(key, CounterValue(number, now + _ROLL_COUNT_TTL_S))
-    scope.rollback.append(partial(counts.refund, key))
-    return number
 
 
 def _follows_unseen(scope: ChannelScope, body: MessageCreateForm) -> bool:

@@ -63,6 +63,15 @@ async def test_a_deleted_roll_leaves_a_gap_in_the_numbers(app: AppHarness) -> No
     assert (await roll(app, "d20"))["roll"]["number"] == 1
 
 
+async def test_the_numbers_continue_after_a_restart(app: AppHarness) -> None:
+    await roll(app, "d20")
+    await roll(app, "d20")
+    await post(app, ANN, TEXT, {"content": "d20", "roll": True})
+    await post(app, BOB, TEXT, {"content": "Ouch"})
+    app.leader_of(GUILD).counters.calls.rows.clear()
+    assert (await roll(app, "d20"))["roll"]["number"] == 3
+
+
 async def test_a_character_rolls_in_the_first_message_of_a_post(app: AppHarness) -> None:
     mira = await app.call("create_character", ANN, {"name": "Mira"})
     forum = await app.call("create_guild_channel", ANN, {"name": "f", "type": 15}, guild_id=GUILD)
