@@ -32,6 +32,7 @@ from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, TEXT, AppHar
 from tests.support.actions.archive import publish_forum
 from tests.support.actions.automod import ALERT, CATS, NAMES, alerts, rule
 from tests.support.actions.exports import export
+from tests.support.actions.messages import result_ids
 from tests.support.actions.previews import look_up
 from tests.support.actions.sanctions import set_everyone_permissions
 from tests.support.feed_site import serve_feeds
@@ -201,6 +202,17 @@ async def test_erasure_removes_the_names_from_stored_messages(app: AppHarness) -
     names = [m.character and m.character.name for page in pages for m in decode_messages(page)]
     assert names == ["Tor", None, None, None]
     assert [*await app.leader.metadata.markers(CHARACTER_USER_MARKER)] == [CAT]
+
+
+async def test_search_finds_a_name_until_it_is_erased(app: AppHarness) -> None:
+    said = [int((await post(app, await create(app, "Gandalf the Grey")))["id"])]
+    await post(app, await create(app, "Tor", CAT), CAT)
+    assert await result_ids(app, content="gandalf") == said
+    assert await result_ids(app, content="gandalf met") == said
+    await operate(app, "delete_user", "bob")
+    await erase_characters(app.leader)
+    assert await result_ids(app, content="gandalf") == []
+    assert len(await result_ids(app, content="met")) == 2
 
 
 async def test_a_forward_has_only_the_character_of_its_sender(app: AppHarness) -> None:

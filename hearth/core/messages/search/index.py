@@ -22,7 +22,7 @@ from hearth.core.messages.models import Message
 from hearth.core.messages.search.models import ChannelSearchQuery, SearchHits, SearchQuery
 from hearth.core.text.addresses import readable_url
 from hearth.core.text.markdown import URL_ENDS, parse, visible_text
-from hearth.core.text.message_parts import message_parts, visible_files
+from hearth.core.text.message_parts import TextPart, message_parts, visible_files
 from hearth.core.text.shortcodes import replace_shortcodes
 from hearth.core.text.unicode import normalize
 from hearth.core.text.words import (
@@ -283,6 +283,9 @@ def with_file_words(document: SearchDocument, words: str, *, is_complete: bool) 
 def _list_sources(message: Message) -> list[str]:
     """Return a message's texts. Its URLs are cut if they are too long together."""
     parts = message_parts(message)
+    if message.character is not None:
+        # As one of the parts, the name would trigger notification keywords in each message.
+        parts.append(TextPart("name", message.character.name))
     lengths = [len(text) for kind, text in parts if kind == "url"]
     if sum(lengths) <= MAX_URLS_LENGTH:
         return [part.text for part in parts]
