@@ -1,7 +1,8 @@
 // Loads the user's characters. Without them, nobody can tell a prefix from text.
 import { request } from "../../api/client.ts";
 import type { OwnCharacter } from "../../core/api/types.ts";
-import { characterChanges, hasCharacters, isListCurrent, noteLoaded } from "../../store/messages/characters.ts";
+import { isGuestPage } from "../../core/shell/storage.ts";
+import { characterChanges, isListCurrent, noteLoaded } from "../../store/messages/characters.ts";
 import { fresh } from "../shell/fresh.ts";
 
 export async function loadCharacters(): Promise<void> {
@@ -10,5 +11,6 @@ export async function loadCharacters(): Promise<void> {
 
 /** Wait until every prefix is known, or throw. A draft must not be posted earlier, or it could get the wrong speaker. */
 export async function requirePrefixes(): Promise<void> {
-  if (hasCharacters() && !isListCurrent()) await loadCharacters();
+  // Before READY, an empty list proves nothing: another device may have created the first character.
+  if (!isListCurrent() && !isGuestPage) await loadCharacters();
 }
