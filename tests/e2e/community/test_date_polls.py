@@ -28,6 +28,7 @@ async def post_a_date_poll(page: Page) -> None:
     form = page.get_by_role("dialog", name="Create poll")
     await form.get_by_label("Question").fill(QUESTION)
     await form.get_by_role("radio", name="Dates").check()
+    await expect(form.get_by_role("radio", name="Until the first date")).to_be_checked()
     await form.get_by_role("textbox", name="Answer 1").fill("2020-01-01T19:00")
     await button(form, "Post poll").click()
     await expect(form.get_by_role("alert")).to_contain_text("has passed")
@@ -36,6 +37,7 @@ async def post_a_date_poll(page: Page) -> None:
     for _ in range(2):
         await button(form, "Add answer").click()
     await form.get_by_role("radio", name="20:00").check()
+    await expect(form.get_by_role("radio", name="7 days")).to_be_checked()
     await inspect(page)
     await button(form, "Post poll").click()
 

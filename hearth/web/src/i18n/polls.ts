@@ -45,6 +45,7 @@ export const polls = texts("polls", {
     kinds: { text: "Text", times: "Dates" },
     past: "One of the dates has passed. Change or remove it.",
     duration: "Duration",
+    untilFirst: "Until the first date",
     multiple: "Allow multiple answers",
     post: "Post poll",
     duplicate: "Two answers are the same. Change or remove one of them.",

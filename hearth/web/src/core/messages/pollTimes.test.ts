@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { Poll } from "./polls.ts";
-import { answerMs, leadingTimes, timeAnswer } from "./pollTimes.ts";
+import { answerMs, defaultHours, leadingTimes, timeAnswer } from "./pollTimes.ts";
 
 const EVENING = Date.parse("2027-01-16T18:00Z");
 const DAY_MS = 86_400_000;
@@ -51,4 +51,10 @@ test.each([
     results: { is_finalized: false, answer_counts: counts.map((count, id) => ({ id, count, me_voted: false })) },
   };
   expect(leadingTimes(poll, EVENING + today * DAY_MS)).toEqual(days.map((day) => EVENING + day * DAY_MS));
+});
+
+test("a date poll lasts a week, or until its first time", () => {
+  const times = [EVENING + DAY_MS, EVENING];
+  const hours = [30, 2.1, 0.01].map((days) => defaultHours(times, EVENING - days * DAY_MS));
+  expect(hours).toEqual([168, 50, 1]);
 });

@@ -1,6 +1,8 @@
 // Poll answers that are times. The text is the time's only copy, so bots, exports and readers can't disagree about it.
 import type { Poll } from "./polls.ts";
 
+export const WEEK_HOURS = 168;
+
 const WEEKDAYS = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"];
 const TIME = /^\w{3} (\d{4}-\d\d-\d\d) (\d\d:\d\d) \(UTC([+-]\d\d:\d\d)\)$/;
 
@@ -31,4 +33,10 @@ export function leadingTimes(poll: Poll, nowMs: number): number[] {
     .filter(({ count }) => count === most)
     .map(({ ms }) => ms)
     .sort((a, b) => a - b);
+}
+
+/** Return a date poll's default duration in hours: a week, or until its first time if that is sooner. */
+export function defaultHours(times: number[], nowMs: number): number {
+  const untilFirst = Math.floor((Math.min(...times) - nowMs) / 3_600_000);
+  return Math.max(1, Math.min(WEEK_HOURS, untilFirst));
 }

@@ -3,6 +3,7 @@ import { createEffect, For, type JSX, Show, Suspense } from "solid-js";
 import { createStore } from "solid-js/store";
 import { createPoll, type PollForm } from "../../../actions/messages/polls.ts";
 import type { Id } from "../../../core/api/types.ts";
+import { defaultHours, WEEK_HOURS } from "../../../core/messages/pollTimes.ts";
 import { fieldTime } from "../../../core/time/fields.ts";
 import { nextDay } from "../../../core/time/presets.ts";
 import { serverNow } from "../../../core/time/serverClock.ts";
@@ -19,23 +20,34 @@ import { EmojiButton } from "./EmojiButton.tsx";
 import { TimeAnswers } from "./TimeAnswers.tsx";
 import styles from "./polls.module.css";
 import { watchNotice } from "../../../store/community/notice.ts";
-import { Presets } from "../../../ui/fields/Presets.tsx";
+import { type Preset, Presets } from "../../../ui/fields/Presets.tsx";
 import { speechIn } from "../../../store/messages/characters.ts";
 import { SpeakerLine } from "../characters/lazySpeaker.ts";
 
 const text = polls.form;
 
 const MOST_ANSWERS = 10;
-const HOURS = [1, 4, 8, 24, 72, 168, 336];
+const HOURS = [1, 4, 8, 24, 72, WEEK_HOURS, 336];
+
+/** `hours` is missing while the form has its default duration, which follows the dates. */
+type Draft = Omit<PollForm, "hours"> & { hours?: number };
 
 export function NewPoll(props: { channelId: Id; onClose: () => void }): JSX.Element {
   const blank = () => ({ text: "", emoji: null });
   // The form is stored while it's open, so that it comes back after a reload.
   const storageKey = `poll.${myId()}.${props.channelId}`;
-  const stored = read<{ form: PollForm; consent: boolean } | null>(storageKey, null);
-  const [form, setForm] = createStore<PollForm>(stored?.form ?? { question: "", answers: [blank(), blank()], hours: 24, multiple: false });
+  const stored = read<{ form: Draft; consent: boolean } | null>(storageKey, null);
+  const [form, setForm] = createStore<Draft>(stored?.form ?? { question: "", answers: [blank(), blank()], multiple: false });
   const given = () => form.answers.filter((one) => one.text.trim() || one.emoji);
   const ready = () => form.question.trim() !== "" && (form.times ?? given()).length > 0;
+  const usualHours = () => (form.times ? defaultHours(form.times.map(Date.parse), serverNow()) : 24);
+  const hours = () => form.hours ?? usualHours();
+  const endsAtFirstTime = () => Boolean(form.times) && usualHours() < WEEK_HOURS;
+  const durations = (): Preset[] => {
+    const fixed = HOURS.map((one): Preset => [String(one), span(one * 3600)]);
+    return endsAtFirstTime() ? [["", text.untilFirst], ...fixed] : fixed;
+  };
+  const duration = () => (!form.hours && endsAtFirstTime() ? "" : String(hours()));
   const sawNotice = watchNotice(props.channelId);
   const consent = () => sawNotice() && (stored?.consent ?? true);
   createEffect(() => keep(storageKey, form.question.trim() || given().length ? { form, consent: consent() } : null));
@@ -44,7 +56,7 @@ export function NewPoll(props: { channelId: Id; onClose: () => void }): JSX.Elem
     keep(storageKey, null);
     onClose();
   };
-  const post = sending(() => createPoll(props.channelId, { ...form, answers: given() }, consent()).then(close));
+  const post = sending(() => createPoll(props.channelId, { ...form, answers: given(), hours: hours() }, consent()).then(close));
   // People are usually free on several dates.
   const chooseKind = (kind: "text" | "times") =>
     setForm(
@@ -125,7 +137,7 @@ export function NewPoll(props: { channelId: Id; onClose: () => void }): JSX.Elem
           </div>
         </Show>
       </div>
-      <Presets label={text.duration} options={HOURS.map((one) => [String(one), span(one * 3600)])} value={String(form.hours)} onChange={(value) => setForm("hours", Number(value))} />
+      <Presets label={text.duration} options={durations()} value={duration()} onChange={(value) => setForm("hours", Number(value) || undefined)} />
       <Switch label={text.multiple} checked={form.multiple} onChange={(on) => setForm("multiple", on)} />
       <Suspense>
         <SpeakerLine channelId={props.channelId} speech={speechIn(props.channelId)} />
