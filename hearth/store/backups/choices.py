@@ -46,6 +46,7 @@ _PAIR = f"{_USER} AND other_id IN people"
 _GRANT = f"{_USER} AND application_id IN shared_applications"
 _BOT = f"{_USER} AND user_id IN (SELECT id FROM main.users WHERE bot)"
 _UNEXPIRED = "expires_at_ms > 1000 * strftime('%s')"
+_CHARACTER_AVATAR = "path LIKE 'avatars/%' AND path <> 'avatars/' || user_id"
 _SHARED = "users", "guilds", "channels", "applications"
 
 
@@ -144,6 +145,7 @@ CHOICES = (
     Choice("blocks and friendships", "relationships", _PAIR),
     Choice("user notes", "notes", _PAIR),
     Choice("deletions of characters", "characters", _USER, "delete", optional=True),
+    Choice("deletions of characters", "assets", f"{_USER} AND {_CHARACTER_AVATAR}", "delete"),
     Choice("privacy and notification settings", "settings", _USER),
     Choice("privacy and notification settings", "notification_settings", _USER),
     Choice("public archive choices", "archive_consents", _MEMBER, "update insert"),
@@ -197,6 +199,14 @@ REPLACED = (
     _image("accounts", "banner", "user_id, 0", "%banners%"),
     _image("members", "avatar", "user_id, guild_id", "%avatars%"),
     _image("members", "banner", "user_id, guild_id", "%banners%"),
+    # Messages keep the avatar that they were posted with, which has a longer path.
+    Replaced(
+        "removals of avatars and banners",
+        "characters",
+        "avatar",
+        "assets",
+        "path IN (SELECT 'avatars/' || id FROM {rows})",
+    ),
     Replaced(
         "invite revocations",
         "guilds",

@@ -22,7 +22,7 @@ TABLES_FROM_THE_BACKUP = {
         erasures objections retention_rules operator_log cursors attachments audit_log
     """,
     "it follows the row that it belongs to": """
-        token_uses device_uses scheduled_logins assets interactions ephemeral_messages
+        token_uses device_uses scheduled_logins interactions ephemeral_messages
         onboarding_answers kept_members kept_blobs kept_titles kept_messages webhook_uses
         thread_counts emoji_images upload_parts report_authors report_files vanity_addresses copies
         crossposts open_polls message_locations pages page_versions guest_visits
