@@ -4,7 +4,7 @@ import json
 from typing import Any
 
 from perf.support.wide import files
-from perf.support.wide.templates import Many, Text
+from perf.support.wide.templates import Many, Scaled, Text
 from tests.support.sweeps.recipes import IN_VOICE, LATER, OF_BOT, PAGE_EDIT, TEXT
 from tests.support.sweeps.requests import Request
 
@@ -82,16 +82,18 @@ PUSH = {
 }
 FILE_URL = "http://localhost/cdn/attachments/{channel}/{attachment}/a.png"
 TUPPERS = [{"id": n, "name": f"Tupper {n}", "brackets": [f"{n}:", ""]} for n in range(1, 1001)]
+EXPORT = Scaled(len(TUPPERS), lambda count: json.dumps({"tuppers": TUPPERS[:count]}))
+DICE = Scaled(100, lambda count: f"{count}d1000kh1 Fireball")
 FILTERS = {"content": "", "author_id": _members(100), "channel_id": _channels(300)}
 
 add("create_message|update_message with a long text", {"content": Text(4000)})
-add("create_message with many dice", {"content": "100d1000kh50 Fireball", "roll": True})
+add("create_message with many dice", {"content": DICE, "roll": True})
 add("update_message of a long page", PAGE_EDIT | {"content": Text(4000)}, message_id="{page}")
 add("list_page_versions of a full history", message_id="{long_page}")
 add("list_pages of many", given="many_pages")
 add("schedule_message with a long text", LATER | {"content": Text(4000)})
 add("create_message as a character", {"content": "Well met", "character_id": "{character}"})
-add("import_characters of a large system", {"file": json.dumps({"tuppers": TUPPERS})})
+add("import_characters of a large system", {"file": EXPORT})
 add("create_message with embeds and mentions", RICH, by="bot")
 add("execute_webhook with embeds and mentions", RICH)
 add("create_thread with a long text", {"message": {"content": Text(4000)}}, channel_id="{forum}")
@@ -144,7 +146,9 @@ add("view_guild_as many roles", query={"role_id": _roles()})
 add("put_guilds_onboarding with many channels", {"default_channel_ids": _channels()})
 for _verb in ("create", "update"):
     add(f"{_verb}_guild_scheduled_event with a long text", IN_VOICE | {"description": Text(1000)})
-add("download_calendar of many events", given="many_events")
+# These operations take no body, so it only creates the objects.
+add("download_calendar of many events", [Many(50, "repeating_event")])
+add("list_characters of many", [Many(500, "character")])
 
 # Members
 TARGETED: dict[str, Any] = {"code": "{targeted_invite.code}"}

@@ -58,16 +58,14 @@ async def many_pages(tenant: Tenant) -> int:
     return await tenant.id("guild")
 
 
-async def many_events(tenant: Tenant) -> int:
+async def repeating_event(tenant: Tenant) -> Any:
     rule = {"start": "2070-01-01T10:00:00Z", "frequency": 2, "time_zone": "Europe/Berlin"}
     body = IN_VOICE | {"description": "Bring **snacks**. " * 50, "recurrence_rule": rule}
-    for _ in range(50):
-        await tenant.call("create_guild_scheduled_event", body)
-    return await tenant.id("guild")
+    return await tenant.call("create_guild_scheduled_event", body)
 
 
 WIDE_RECIPES = {
-    "many_events": many_events,
+    "repeating_event": repeating_event,
     "long_page": long_page,
     "many_pages": many_pages,
     **GROWTH_RECIPES,

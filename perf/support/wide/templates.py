@@ -35,6 +35,14 @@ class Text:
     length: int
 
 
+@dataclass(frozen=True)
+class Scaled:
+    """Stands for a value that `build` makes from an amount of up to this."""
+
+    amount: int
+    build: Callable[[int], object]
+
+
 class Filler:
     """Replaces the stand-ins in a template with the objects of one server."""
 
@@ -55,6 +63,8 @@ class Filler:
                 length = self.scale(length)
                 words = self.rng.choices(self._manifest.words, k=length)
                 return " ".join(words)[:length].strip()
+            case Scaled(amount, build):
+                return build(self.scale(amount))
             case str():
                 for found in PLACEHOLDER.finditer(template):
                     value = (await self._tenant.get(found[1]))[found[2] or "id"]
