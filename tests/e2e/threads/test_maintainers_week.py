@@ -277,6 +277,7 @@ async def share_a_public_link(week: Week) -> None:
     await week.open_post(CRASH)
     await week.page.context.grant_permissions(["clipboard-read", "clipboard-write"])
     await use_post_menu(week.page, "Copy link")
+    await expect(week.page.get_by_text("Copied")).to_be_visible()
     link = await week.page.evaluate("navigator.clipboard.readText()")
     stranger = (await visitor(week.browser, **week.screen)).page
     await stranger.goto(link)
