@@ -121,10 +121,13 @@ def test_no_stylesheet_uses_has_on_the_whole_page() -> None:
     assert not [path.name for path in sheets if selector.search(path.read_text())]
 
 
-def test_sibling_selectors_name_a_class_or_an_attribute() -> None:
-    """With `li + li` in any sheet, an insertion makes Chromium restyle each `li` in its parent."""
-    bare = r"[a-z*:][\w:-]*"
-    selector = re.compile(rf"(?<=[ (]){bare} [+~] {bare}(?=[ ,)].*[{{,]$| {{$)", re.MULTILINE)
+def test_sibling_selectors_name_a_class_or_an_attribute_on_the_right() -> None:
+    """Chromium matches from the right, so `.a + div` marks the parent of every `div`.
+
+    Once a formula has loaded its MathML rules, an insertion restyles all of a marked parent.
+    """
+    # A radio button's label has nothing else to restyle.
+    selector = re.compile(r"^(?!.*\[type=.radio.\])[^:/\n]*(?::\S.*)? [+~] [a-z*:].*[{,]$", re.M)
     sheets = (WEB / "src").rglob("*.css")
     found = {path.name: hits for path in sheets if (hits := selector.findall(path.read_text()))}
-    assert not found, "Name one on the left, or use :not(:first-child)."
+    assert not found, "Name one, or use :not(:first-child)."

@@ -75,8 +75,11 @@ export function HomeRow(props: { channel: Channel }): JSX.Element {
             <LastLine channel={channel} />
           </Show>
         </span>
-        <Show when={count() || !isUnread(channel)} fallback={<span class={styles.dot} role="img" aria-label={home.unread} />}>
-          <Badge count={count()} words={text.unread({ count: count() })} />
+        <Show
+          when={count() || !isUnread(channel)}
+          fallback={<span class={`${styles.dot} ${styles.count}`} role="img" aria-label={home.unread} />}
+        >
+          <Badge class={styles.count} count={count()} words={text.unread({ count: count() })} />
         </Show>
       </a>
       <span class={styles.tools}>

@@ -89,7 +89,7 @@ export function Header(props: { title: string; channel?: Channel; icon?: IconNam
   const commands = createMemo(() => fitCommands(headerCommands(props.channel), slots(), maxRank()));
 
   return (
-    <header ref={header} class={styles.header} data-header>
+    <header ref={header} class={styles.header}>
       <Show when={narrow()}>
         <button type="button" class={styles.menu} aria-label={backLabel()} data-back onClick={goBack}>
           <Icon name="back" />

@@ -44,7 +44,7 @@ export function Under(props: { bar?: JSX.Element; children?: JSX.Element }): JSX
     return one?.incidents_data || one?.features?.some((feature) => /GATE|ONBOARDING|WELCOME|GUIDE/.test(feature)) ? one : undefined;
   };
   return (
-    <div ref={measureInCalls}>
+    <div ref={measureInCalls} data-under-header>
       <Show when={own.phase !== "none"}>
         <Suspense>
           <VoiceStrip />

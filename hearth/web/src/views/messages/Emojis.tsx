@@ -172,7 +172,7 @@ export function EmojiEditor(props: {
               when={renamed()?.id === one.id}
               fallback={
                 <>
-                  <span class="grow">
+                  <span class={`${own.label} grow`}>
                     <b class="cut">:{one.name}:</b>
                     <Show when={one.user}>{(user) => <span class="soft small cut">{text.by({ name: userName(user()) })}</span>}</Show>
                   </span>

@@ -150,7 +150,7 @@ export function SettingsLayout(props: LayoutProps): JSX.Element {
       </div>
       <Show when={!listOnly()}>
         <main id={PAGE_ID} class={styles.main} tabindex="0" aria-label={props.pageLabel}>
-          <div class={styles.column}>
+          <div class={styles.column} data-tabbed={tabbedPage() && ""}>
             <Show when={tabbedPage()}>
               {(page) => <SectionTabs page={page()} base={props.base} current={props.currentTab} />}
             </Show>

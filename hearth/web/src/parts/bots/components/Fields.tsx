@@ -77,7 +77,7 @@ export function Field(props: Asked): JSX.Element {
         {props.hint}
       </p>
       {control()}
-      <p id={`${id}-fault`} class={usual.error}>
+      <p id={`${id}-fault`} class={`${usual.error} ${styles.fault}`}>
         {props.fault}
       </p>
     </div>

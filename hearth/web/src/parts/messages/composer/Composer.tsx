@@ -267,7 +267,12 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
   };
 
   return (
-    <div class={styles.composer} data-replaced={isReplacedByEdit(id) || undefined} onMouseDown={keepFocus}>
+    <div
+      class={styles.composer}
+      data-replaced={isReplacedByEdit(id) || undefined}
+      data-selecting={isSelecting(id) || undefined}
+      onMouseDown={keepFocus}
+    >
       <Show when={isSelecting(id)}>
         <Suspense>
           <SelectionBar channelId={id} />

@@ -60,7 +60,7 @@ export function EditGroup(props: { channelId: Id; onClose: () => void }): JSX.El
           <TextField label={dialogs.name} hint={text.nameHint} placeholder={channelName({ ...one(), name: null })} maxlength="100" value={name()} onInput={(event) => setName(event.currentTarget.value)} />
           <section>
             <h3 class={styles.title}>{people.group.members}</h3>
-            <ul>
+            <ul class={styles.members}>
               <For each={[myId(), ...(one().recipient_ids ?? [])]}>
                 {(id) => (
                   <li class={styles.member}>

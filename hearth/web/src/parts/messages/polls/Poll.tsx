@@ -44,7 +44,7 @@ export default function Poll(props: { message: Message }): JSX.Element {
         <EmojiText text={poll().question.text} />
       </p>
       <Show when={!ended()}>
-        <p class="soft small">{hint()}</p>
+        <p class={`${styles.howToVote} soft small`}>{hint()}</p>
       </Show>
       <Index each={poll().answers}>
         {(answer) => {
