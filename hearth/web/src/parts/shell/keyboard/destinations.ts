@@ -9,6 +9,7 @@ import { switcher as text } from "../../../i18n/switcher.ts";
 import { channelName, channels, isSuggestible, isVoice, isWritten } from "../../../store/guilds/channels.ts";
 import { guildList, guilds, members, nameIn } from "../../../store/guilds/guilds.ts";
 import { isUnread, mentionsIn } from "../../../store/notifications/reads.ts";
+import { sharedMemo } from "../../../store/shell/memos.ts";
 import { recentChannels } from "../../../store/shell/prefs.ts";
 import { isFavorite } from "../../../store/users/favorites.ts";
 import { isBlocked, relationships } from "../../../store/users/relationships.ts";
@@ -34,6 +35,9 @@ const MAX_RECENT_RESULTS = 8;
 const MAX_FAVORITE_RESULTS = 8;
 /** The `fit` of a query that starts a word of the name. */
 export const WORD_MATCH = 3;
+
+/** Listing a store's entries is slow, so the list outlasts the box. */
+const channelList = sharedMemo(() => Object.values(channels));
 
 const collator = new Intl.Collator();
 const joinNote = (...parts: (string | false | null | undefined)[]) => [...new Set(parts)].filter(Boolean).join(" · ");
@@ -78,7 +82,7 @@ function ofChannel(channel: Channel, nicknames: Nicknames): Destination {
 
 /** Return all conversations and communities. The caller updates when one comes or goes, without subscribing to each name. */
 export function listPlaces(): Destination[] {
-  const [allChannels, allGuilds] = [Object.values(channels), guildList()];
+  const [allChannels, allGuilds] = [channelList(), guildList()];
   return untrack(() => describePlaces(allChannels, allGuilds));
 }
 
@@ -108,7 +112,7 @@ function describePlaces(allChannels: Channel[], allGuilds: Guild[]): Destination
 
 /** Return the friends and members with whom no DM is open. */
 export function listPeople(): Destination[] {
-  const conversations = Object.values(channels);
+  const conversations = channelList();
   const ids = new Set([
     ...Object.keys(relationships),
     ...Object.values(members).flatMap((list) => Object.keys(list)),
