@@ -77,7 +77,13 @@ const loadScheduledLine = () => import("./ScheduledLine.tsx");
 const ScheduledLine = lazy(loadScheduledLine);
 const SendLater = lazy(() => import("../scheduled/SendLater.tsx"));
 const RollDialog = lazyForm(() => import("../dice/RollDialog.tsx"));
-const SelectionBar = lazy(() => import("../selection/SelectionBar.tsx"));
+/** The message box stays until the bar can take its place. */
+const [selectionBarLoaded, setSelectionBarLoaded] = createSignal(false);
+const SelectionBar = lazy(async () => {
+  const module = await import("../selection/SelectionBar.tsx");
+  setSelectionBarLoaded(true);
+  return module;
+});
 const loadWarmUp = () => import("../pickers/warmUp.tsx");
 const ExpressionPicker = lazy(() => import("../pickers/ExpressionPicker.tsx"));
 
@@ -270,7 +276,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
     <div
       class={styles.composer}
       data-replaced={isReplacedByEdit(id) || undefined}
-      data-selecting={isSelecting(id) || undefined}
+      data-selecting={(isSelecting(id) && selectionBarLoaded()) || undefined}
       onMouseDown={keepFocus}
     >
       <Show when={isSelecting(id)}>
