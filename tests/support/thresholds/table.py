@@ -67,6 +67,7 @@ LOWERED = {
     "*.FOLDED_ROWS": FEW,
     "*.RETAINED_JOURNAL_ROWS": FEW,
     "actions.imports.bridge.history.MAX_ENTRIES": FEW,
+    "actions.messages.dice._SEARCHED_MESSAGES": 5,  # Its test has messages after the last roll.
     # Caches
     "*CACHED*": FEW,
     "*CACHE_SIZE": FEW,
