@@ -107,7 +107,7 @@ UNMEASURED = {
     """,
     "It needs a restored backup.": "lift_guild_restriction, store_kept_restrictions",
     "It wraps an operation that is measured.": "call_in_console, export_guild_for_download",
-    "It is a step of a visit, whose requests are measured.": "drop_knock, erase_guest, renew_knock",
+    "It runs only once a guest has left.": "erase_guest",
     "It keeps the state of a call in memory, by its ID.": """
         adopt_voice, close_abandoned_stage,
         end_blocked_call, end_call, end_ringing, enter_voice, find_voice_node,
