@@ -31,7 +31,6 @@ from hearth.core.validation import (
     NOT_A_STRING,
     FormValidator,
     base_type,
-    clean_name,
     error_path,
     excerpt,
     type_options,
@@ -283,7 +282,7 @@ def _clean_names(value: object, path: tuple[str | int, ...]) -> Iterator[FormPro
             if limits is None:
                 yield from _clean_names(part, (*path, name))
             elif isinstance(part, str):
-                cleaned = clean_name(part)
+                cleaned = display_names.clean_name(part)
                 setattr(value, attribute, cleaned)
                 fault = display_names.name_problem(cleaned, *limits)
                 if fault is not None:

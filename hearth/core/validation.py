@@ -15,7 +15,7 @@ from typing import Annotated, Any, Literal, Union, cast, get_args, get_origin
 import msgspec
 from msgspec import Meta, Struct, UnsetType
 
-from hearth.core.guilds import display_names
+from hearth.core.guilds.display_names import clean_name, name_problem
 
 FieldPath = tuple[str | int, ...]
 """The keys and indexes that lead to a value in a request."""
@@ -37,7 +37,6 @@ TypeOptions = list[tuple[Any, Meta]]
 """The types of a union, or a single type, each with its limits."""
 
 _NO_LIMITS = Meta()
-_MAX_UNCLEANED_NAME = 4096
 
 _TYPE_MISMATCHES: dict[Any, tuple[str, str]] = {
     bool: ("BOOLEAN_TYPE_CONVERT", "Must be either true or false."),
@@ -55,11 +54,6 @@ def error_path(error: msgspec.ValidationError) -> FieldPath:
     location = str(error)[-500:].rpartition("`$")[2]
     steps = re.findall(r"\.(\w+)|\[(\d{1,9})\]|\[\.\.\.\]", location)
     return tuple(int(index) if index else name or "..." for name, index in steps)
-
-
-def clean_name(name: str) -> str:
-    """Normalize a display name. A huge one is left alone, and fails the length check."""
-    return name if len(name) > _MAX_UNCLEANED_NAME else display_names.clean_name(name)
 
 
 class FormValidator:
@@ -95,7 +89,7 @@ class FormValidator:
         elif isinstance(value, str):
             for _, meta in options:
                 limits = (meta.extra or {}).get("display_name")
-                if limits and (fault := display_names.name_problem(clean_name(value), *limits)):
+                if limits and (fault := name_problem(clean_name(value), *limits)):
                     yield path, *fault
                 max_length = (meta.extra or {}).get("trimmed")
                 if max_length is not None and len(value.strip()) > max_length:

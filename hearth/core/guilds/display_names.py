@@ -18,6 +18,8 @@ _BLANK = frozenset("\u115f\u1160\u2800\u3164\uffa0")
 _INVISIBLE = frozenset(("Cc", "Cf", "Mn", "Me", "Zs", "Zl", "Zp"))
 """Unicode categories of characters that show nothing by themselves."""
 
+_MAX_UNCLEANED_LENGTH = 4096
+
 _DASHES = re.compile(r"[-\s]*\s[-\s]*")
 
 
@@ -30,7 +32,9 @@ def name_limits(min_length: int, max_length: int) -> Meta:
 
 
 def clean_name(name: str) -> str:
-    """Trim a name and collapse its whitespace."""
+    """Trim a name and collapse its whitespace. A huge one stays, and fails the length check."""
+    if len(name) > _MAX_UNCLEANED_LENGTH:
+        return name
     return " ".join(name.split())
 
 

@@ -117,3 +117,9 @@ def test_names_in_nested_fields_are_cleaned_and_checked() -> None:
     # The error lists all invalid fields, not only names.
     found = wrong(ChannelCreateForm, b'{"name": "\\u200b", "nsfw": "maybe"}')
     assert {*found} == {"name", "nsfw"}
+
+
+def test_a_huge_name_is_refused_without_being_split():
+    name = "a  " * 100_000
+    assert clean_name(name) is name
+    assert name_problem(name, 1, 100)
