@@ -1,5 +1,6 @@
 """Reads a request's body: JSON, a urlencoded form, or multipart with `payload_json` and files."""
 
+import asyncio
 from collections.abc import AsyncIterator, Callable
 from functools import lru_cache, partial
 from typing import Any
@@ -226,6 +227,7 @@ async def _read_parts(
             if remaining < 0:
                 raise web.HTTPRequestEntityTooLarge(request.client_max_size)
             fields.add(name, text.encode())
+            await asyncio.sleep(0)  # A body that has already arrived is read without a pause.
     return fields, tuple(files)
 
 
