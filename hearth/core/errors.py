@@ -920,6 +920,12 @@ PAGE_CHANGED = ErrorSpec(
     "Someone else has changed this page",
     "Add their changes to your text, and send it with the current `page_version_id`.",
 )
+KEYS_CHANGED = ErrorSpec(
+    991001,
+    409,
+    "The encryption keys or the members have changed",
+    "Load the current cards, key files and rosters, and try again.",
+)
 PAGE_HAS_COAUTHORS = ErrorSpec(
     990732,
     400,

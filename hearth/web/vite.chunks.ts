@@ -22,6 +22,7 @@ const STAGES: Record<string, Record<string, RegExp[]>> = {
   },
   everyday: {
     emoji: [/^core\/messages\/emoji\/index/],
+    e2ee: [/^(core|actions|parts)\/e2ee\//],
     math: [/\/markup\/typeset\./],
     bots: [/^parts\/bots\/(answers|components|commands\/Commands)/, /\/automod\/Alert/],
     calls: [/^(actions\/|parts\/)?voice\/(?!recorder)/],

@@ -212,6 +212,8 @@ class Channel(Struct, frozen=True, gc=False, kw_only=True):
     """Like `answer_id`, if another post is the answer. Some readers may not see that post."""
     contact: bool = False
     """Whether a private thread is its owner's request to the moderators."""
+    roster: str | None = None
+    """The hash of an encrypted DM's latest roster."""
 
     @property
     def is_thread(self) -> bool:

@@ -231,6 +231,8 @@ class Message(Struct, frozen=True, gc=False, cache_hash=True, array_like=True, k
     roll: Roll | None = None
     """The dice that the server rolled for it. Never copy this to another message."""
     roll_number: int | None = None
+    ciphertext: bytes | None = None
+    """The age file of a message in an encrypted DM, whose `content` is then empty."""
 
     @property
     def sent_at_ms(self) -> int:

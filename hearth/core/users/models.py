@@ -32,6 +32,8 @@ class User(Struct, frozen=True, gc=False, cache_hash=True, kw_only=True):
     imported_in: int | None = None
     imported_name: str | None = None
     guest: bool = False
+    dm_card: str | None = None
+    """The hash of the current card for encrypted DMs."""
 
     @property
     def is_deleted(self) -> bool:

@@ -4,6 +4,7 @@ import { type Message, MessageFlag } from "../core/api/types.ts";
 import * as audit from "./moderation/audit.ts";
 import * as channels from "./guilds/channels.ts";
 import * as characters from "./messages/characters.ts";
+import * as dmKeys from "./e2ee/keys.ts";
 import * as ephemeral from "./messages/ephemeral.ts";
 import type { Reducers } from "./events.ts";
 import * as game from "./users/game.ts";
@@ -32,7 +33,7 @@ import * as serverConfig from "./shell/serverConfig.ts";
 /** The stores in the order of their handlers: stores that others read come first. */
 const STORES: { reducers: Reducers }[] = [
   session, users, settings, guilds, channels, notify, relationships, notes, messages, reads, typing, outbox, slow, lists, search,
-  audit, planned, voice, serverAlerts, securityAlerts, serverConfig, retention, ephemeral, game, characters, unknown,
+  audit, planned, voice, serverAlerts, securityAlerts, serverConfig, retention, ephemeral, game, characters, dmKeys, unknown,
 ];
 
 /** Add a store that is loaded later. Its handlers run after all others. */

@@ -1,4 +1,5 @@
 // Discord's objects as the client uses them, with the names of the API. IDs are strings.
+import type { Sealed } from "../e2ee/types.ts";
 import type { ChannelSettings, GuildSettings } from "./settings.ts";
 import type { RollObject } from "./schema.ts";
 import type { Poll } from "../messages/polls.ts";
@@ -35,6 +36,8 @@ export interface OwnUser extends User {
   accent_color: number | null;
   banner?: string | null;
   locale: string;
+  /** The hash of the account's card for encrypted DMs. */
+  dm_card?: string;
 }
 
 export interface Member {
@@ -105,6 +108,8 @@ export interface Channel extends ThreadFields, Omit<ChannelSettings, keyof Threa
   temporary?: { lobby_id: Id; creator_id: Id | null; locked: boolean; guest_ids: Id[]; moderated_fields: string[] };
   /** IDs of the other people in a DM or group. */
   recipient_ids?: Id[];
+  /** The hash of an encrypted conversation's latest roster. Ask `isEncrypted` instead. */
+  roster?: string;
   owner_id?: Id;
   /** Picture of a group. */
   icon?: string | null;
@@ -350,6 +355,9 @@ export interface Message {
   thread?: Channel;
   poll?: Poll;
   roll?: RollObject;
+  ciphertext?: string;
+  /** The result of opening `ciphertext` on this device. */
+  sealed?: Sealed;
   /** The content of a forward. */
   message_snapshots?: { message: Pick<Message, "content" | "timestamp" | "edited_timestamp" | "mentions" | "attachments" | "embeds" | "flags"> }[];
   /** The application whose bot or webhook sent the message. */

@@ -1,0 +1,1 @@
+"""Encrypted DMs: the formats that the server verifies and stores."""

@@ -1,0 +1,57 @@
+"""Cards and signed text. `web/src/core/e2ee/signed.ts` writes the same format."""
+
+from base64 import b64decode
+from hashlib import sha256
+from typing import TypeVar
+
+import msgspec
+from msgspec import Struct
+from nacl.exceptions import CryptoError
+from nacl.signing import VerifyKey
+
+
+class Card(Struct, frozen=True, gc=False, kw_only=True):
+    """A user's public keys: `key` verifies their signatures, and `recipient` encrypts to them."""
+
+    user: str
+    key: str
+    recipient: str
+
+
+class Signed(Struct, frozen=True, kw_only=True, tag_field="type"):
+    """The fields of all signed text. Each subclass has its format's name as its `tag`."""
+
+    channel: str | None
+    user: str
+    key: str
+
+
+S = TypeVar("S", bound=Signed)
+
+
+def card_hash(card: Card) -> str:
+    """Return the hash that identifies a card."""
+    return sha256(f"{card.user}\n{card.key}\n{card.recipient}".encode()).hexdigest()
+
+
+def signed_hash(text: str) -> str:
+    """Return the hash of signed text's JSON, which identifies a roster."""
+    return sha256(text.partition("\n")[0].encode()).hexdigest()
+
+
+def verify_signed(text: str, kind: type[S], *, channel_id: int | None, user_id: int) -> S | None:
+    """Return the fields, or None unless the key that they name has signed them for this context.
+
+    The caller must check that the key is the user's.
+    """
+    try:
+        line, signature, rest = text.split("\n")
+        fields = msgspec.json.decode(line, type=kind)
+        key = VerifyKey(b64decode(fields.key, validate=True))
+        key.verify(line.encode(), b64decode(signature, validate=True))
+    except (ValueError, RecursionError, msgspec.DecodeError, CryptoError):
+        return None
+    channel = None if channel_id is None else str(channel_id)
+    if rest or fields.channel != channel or fields.user != str(user_id):
+        return None
+    return fields

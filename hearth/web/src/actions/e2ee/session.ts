@@ -1,0 +1,48 @@
+// Connects the logged-in person's account and conversations to the API and the stores.
+import { request } from "../../api/client.ts";
+import type { Id } from "../../core/api/types.ts";
+import { Account } from "../../core/e2ee/account.ts";
+import { Conversation } from "../../core/e2ee/conversation.ts";
+import type { Call, KeyStatus, Review } from "../../core/e2ee/types.ts";
+import { serverNow } from "../../core/time/serverClock.ts";
+import { keyStoreOf, noteReview, setKeyStatus } from "../../store/e2ee/keys.ts";
+import { channels } from "../../store/guilds/channels.ts";
+import { myId } from "../../store/users/session.ts";
+
+/** Each write names the state that it replaces, so a late or repeated one changes nothing. */
+const call: Call = (method, path, body) => request(method, path, { body, isRepeatable: true });
+
+let account: Account | undefined;
+const conversations = new Map<Id, Conversation>();
+
+export function myAccount(): Account {
+  const user = myId();
+  if (account?.user !== user) {
+    account = new Account({ user, store: keyStoreOf(user), call, now: serverNow });
+    conversations.clear();
+  }
+  return account;
+}
+
+export function conversationOf(channel: Id): Conversation {
+  const owner = myAccount();
+  let conversation = conversations.get(channel);
+  if (!conversation) {
+    conversation = new Conversation({
+      account: owner,
+      channel,
+      shown: () => channels[channel]?.recipient_ids ?? [],
+      onReview: (review) => noteReview(channel, review),
+    });
+    conversations.set(channel, conversation);
+  }
+  return conversation;
+}
+
+export async function syncKeys(): Promise<KeyStatus> {
+  const status = await myAccount().sync();
+  setKeyStatus(status);
+  return status;
+}
+
+export const reviewConversation = (channel: Id): Promise<Review> => conversationOf(channel).review();

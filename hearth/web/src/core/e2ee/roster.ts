@@ -1,0 +1,120 @@
+// The rules that decide who may read a conversation. The server can remove a reader, but only a member can add one.
+import type { Id } from "../api/types.ts";
+import { acceptedCard, addMembers, beginConversation, dropMember, isMember, isSameCard, judgeCard } from "./contacts.ts";
+import { hashSigned, isId, sign, type Signer, verify } from "./signed.ts";
+import type { Card, Contacts, Question, Review, Roster } from "./types.ts";
+
+const ROSTER = "hearth.roster.1";
+
+/** A conversation by the server's word. */
+export interface Claim {
+  channel: Id;
+  rosters: Roster[];
+  members: { user: Id; card: Card | null }[];
+  /** The people whom the page shows, or null in the service worker. */
+  shown: Id[] | null;
+}
+
+export function signRoster(
+  signer: Signer,
+  channel: Id,
+  fields: Pick<Roster, "previous" | "members" | "added" | "start">,
+): string {
+  const members = fields.members.map(({ user, key, recipient }) => ({ user, key, recipient }));
+  members.sort((a, b) => (a.user < b.user ? -1 : 1));
+  return sign(signer, ROSTER, channel, { ...fields, members });
+}
+
+function isCard(value: unknown): value is Card {
+  const card = value as Partial<Card> | null;
+  return isId(card?.user) && typeof card.key === "string" && typeof card.recipient === "string";
+}
+
+/** Return a roster, or null unless one of its members has signed it. */
+export async function readRoster(text: string, channel: Id): Promise<Roster | null> {
+  const fields = await verify(text, { type: ROSTER, channel });
+  if (!fields) return null;
+  const { user, key, previous, members, added, start } = fields;
+  if (!Array.isArray(members) || !members.every(isCard)) return null;
+  if (!Array.isArray(added) || !added.every(isId) || !isId(start)) return null;
+  if (previous !== null && typeof previous !== "string") return null;
+  if (!members.some((card) => card.user === user && card.key === key)) return null;
+  return { hash: hashSigned(text), user, key, previous, members, added, start };
+}
+
+export const namesUser = (roster: Roster, user: Id): boolean => roster.members.some((card) => card.user === user);
+
+/** Trust the roster with which this account has entered the conversation. */
+function trustFirstRoster(contacts: Contacts, { channel, rosters }: Claim, me: Card): Contacts {
+  const ownCards = contacts.cards[me.user] ?? [];
+  const namesMe = (roster: Roster) => roster.members.some((card) => ownCards.some((own) => isSameCard(own, card)));
+  const first = rosters.find(namesMe) ?? rosters.at(-1);
+  if (!first) return contacts;
+  const earlier = rosters.slice(0, rosters.indexOf(first) + 1);
+  const additions = earlier.filter(({ added }) => added.length).map(({ hash }) => hash);
+  return beginConversation(contacts, channel, first.start, first.members, additions);
+}
+
+/** Return whether a roster's additions count: a member's accepted key has signed it, and it continues the chain. */
+function isVouchedFor(contacts: Contacts, channel: Id, roster: Roster, before: Roster | undefined, me: Card): boolean {
+  if (acceptedCard(contacts, roster.user)?.key !== roster.key) return false;
+  if (roster.user === me.user) return true;
+  return isMember(contacts, channel, roster.user) && before?.hash === roster.previous && namesUser(before, roster.user);
+}
+
+function applyAdditions(contacts: Contacts, { channel, rosters }: Claim, me: Card): Contacts {
+  for (const [index, roster] of rosters.entries()) {
+    if (!roster.added.length || contacts.conversations[channel]?.additions.includes(roster.hash)) continue;
+    if (!isVouchedFor(contacts, channel, roster, rosters[index - 1], me)) continue;
+    const cards = roster.members.filter((card) => roster.added.includes(card.user));
+    contacts = addMembers(contacts, channel, cards, roster.hash);
+  }
+  return contacts;
+}
+
+/** Drop whoever the server no longer lists, or a roster has left out since their last addition. */
+function applyDepartures(contacts: Contacts, { channel, rosters, members }: Claim): Contacts {
+  const known = contacts.conversations[channel];
+  for (const user of Object.keys(known?.members ?? {})) {
+    const addedAt = rosters.findLastIndex(({ added, hash }) => added.includes(user) && known?.additions.includes(hash));
+    const leftAt = rosters.findLastIndex((roster) => !namesUser(roster, user));
+    const isListed = members.some((member) => member.user === user);
+    if (!isListed || leftAt > addedAt) contacts = dropMember(contacts, channel, user);
+  }
+  return contacts;
+}
+
+/** Return the question that a person's card raises, if any. */
+export function questionCard(contacts: Contacts, user: Id, card: Card | null): Question[] {
+  if (!isCard(card) || card.user !== user) return [{ kind: "missing", user }];
+  const verdict = judgeCard(contacts, card);
+  if (verdict === "changed") return [{ kind: "changed", user, card }];
+  return verdict === "stale" ? [{ kind: "stale", user }] : [];
+}
+
+/** Judge the server's claim. Return the review, and the contacts with everything that needed no tap. */
+export function decide(before: Contacts, claim: Claim, me: Card): Review & { contacts: Contacts } {
+  const { channel, rosters, members, shown } = claim;
+  const isKnown = channel in before.conversations;
+  const others = members.filter(({ user }) => user !== me.user);
+
+  // A reader whom the person can't see must be neither trusted nor written to.
+  const unlisted = others.filter(({ user }) => (shown ? !shown.includes(user) : !isKnown));
+  const questions: Question[] = unlisted.map(({ user }) => ({ kind: "unlisted", user }));
+  if (!members.some(({ card }) => isSameCard(card, me))) questions.push({ kind: "own", user: me.user });
+  if (unlisted.length) return { contacts: before, rosters, readers: [me], questions };
+
+  let contacts = isKnown ? before : trustFirstRoster(before, claim, me);
+  contacts = applyAdditions(contacts, claim, me);
+  contacts = applyDepartures(contacts, claim);
+
+  const readers = [me];
+  for (const { user, card } of others) {
+    questions.push(...questionCard(contacts, user, card));
+    if (card?.user !== user) continue;
+    const isStranger = channel in contacts.conversations && !isMember(contacts, channel, user);
+    if (isStranger) questions.push({ kind: "added", user, card });
+    readers.push(card);
+  }
+  return { contacts, rosters, readers, questions };
+}
