@@ -1,4 +1,5 @@
 // Discord's objects as the client uses them, with the names of the API. IDs are strings.
+import type { OpenedFile } from "../e2ee/files.ts";
 import type { Sealed } from "../e2ee/types.ts";
 import type { ChannelSettings, GuildSettings } from "./settings.ts";
 import type { RollObject } from "./schema.ts";
@@ -267,6 +268,8 @@ export interface Attachment {
   /** Waveform of a voice message in base64. */
   waveform?: string;
   duration_secs?: number;
+  /** The file is encrypted, and has no `url` until it's decrypted. */
+  sealed?: OpenedFile;
 }
 
 export const MessageType = { THREAD_CREATED: 18, THREAD_STARTER: 21 } as const;
