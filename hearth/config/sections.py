@@ -395,6 +395,15 @@ class ArchiveConfig(Struct, frozen=True, kw_only=True):
     """
 
 
+class EncryptedDmsConfig(Struct, frozen=True, kw_only=True):
+    """DMs that the server can't read."""
+
+    enabled: Boolean = True
+    """Whether users can turn on encryption in a DM. With `false`, conversations that are already
+    encrypted keep working, and stay encrypted.
+    """
+
+
 class ConsoleConfig(Struct, frozen=True, kw_only=True):
     """The operator's console in the web client."""
 
@@ -1008,6 +1017,7 @@ class Config(Struct, frozen=True, kw_only=True):
     applications: ApplicationsConfig = field(default_factory=ApplicationsConfig)
     discovery: DiscoveryConfig = field(default_factory=DiscoveryConfig)
     archive: ArchiveConfig = field(default_factory=ArchiveConfig)
+    encrypted_dms: EncryptedDmsConfig = field(default_factory=EncryptedDmsConfig)
     console: ConsoleConfig = field(default_factory=ConsoleConfig)
     storage: StorageConfig = field(default_factory=StorageConfig)
     backups: BackupsConfig = field(default_factory=BackupsConfig)
@@ -1042,6 +1052,7 @@ SECTIONS: dict[str, type[Struct]] = {
     "applications": ApplicationsConfig,
     "discovery": DiscoveryConfig,
     "archive": ArchiveConfig,
+    "encrypted_dms": EncryptedDmsConfig,
     "console": ConsoleConfig,
     "storage": StorageConfig,
     "backups": BackupsConfig,

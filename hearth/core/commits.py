@@ -25,6 +25,7 @@ from hearth.core.community.models import (
 from hearth.core.community.role_menus.models import RoleMenu
 from hearth.core.community.scheduled_events.models import Attendance, ScheduledEvent
 from hearth.core.community.templates import Template
+from hearth.core.e2ee.keys import DmCard, DmKeyFile
 from hearth.core.empty import EMPTY
 from hearth.core.events.all import EVENTS
 from hearth.core.events.base import Event
@@ -261,6 +262,8 @@ Entity = (
     | VoiceRemote
     | GuestVisit
     | LoginCode
+    | DmCard
+    | DmKeyFile
     | SecurityEvent
     | FormerAddress
     | PageEntry

@@ -44,6 +44,8 @@ class RuntimeSettings(Struct, kw_only=True):
     """Whether users can find and join the guilds that want to be listed."""
     public_archive: bool = False
     """Whether published channels can be read on the web."""
+    encrypted_dms: bool = True
+    """Whether a DM can become encrypted. Those that are encrypted work in any case."""
     console: bool = True
     """Whether operators can use the console."""
     discord_login: tuple[str, str] | None = None

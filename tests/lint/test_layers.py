@@ -60,7 +60,7 @@ IMPURE_STDLIB = {
 """Pure modules take time and randomness as arguments, and do no I/O or logging."""
 
 PURE_LIBRARIES = (
-    "cryptography.", "icalendar.", "idna.", "markdown_it.", "msgspec.", "re2.", "regex.",
+    "cryptography.", "icalendar.", "idna.", "markdown_it.", "msgspec.", "nacl.", "re2.", "regex.",
     "urllib.parse.", "w3lib.encoding.", "zstandard.",
 )  # fmt: skip
 

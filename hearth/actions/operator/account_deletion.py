@@ -350,6 +350,7 @@ async def _anonymize(runtime: Runtime, aggregate: Aggregate, user_id: int) -> No
     retained += await runtime.metadata.recipient_rows(
         user_id
     )  # Deleting the user cascades to these.
+    retained += await runtime.metadata.dm_cards(user_id)  # They verify reported messages.
     application = await runtime.metadata.bot_application(user_id) if before.bot else None
     deleted: list[Entity] = [before] if application is None else [before, application]
     dms = await runtime.metadata.open_dms_with(user_id)

@@ -33,6 +33,7 @@ from hearth.core.bots.commands.models import command_object
 from hearth.core.bots.models import application_object
 from hearth.core.community.join_requests import join_request_object
 from hearth.core.community.scheduled_events.objects import attendance_object
+from hearth.core.e2ee.keys import KEYRING
 from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.models import Snapshot
 from hearth.core.ids import MAX_ID, created_ms
@@ -76,6 +77,7 @@ async def write_export(runtime: Runtime, user_id: int, path: Path) -> None:
         for name, value in (await _collect_account_data(runtime, user_id)).items():
             await archive.write(f"{name}.json", _format_json(value))
         await _write_images(runtime, archive, user_id)
+        await _write_keyrings(runtime, archive, user_id)
         by_channel = await _write_messages(runtime, archive, runtime.user(user_id))
         await archive.write(
             "channels.json", _format_json(await _collect_channels(runtime, user_id, [*by_channel]))
@@ -183,6 +185,17 @@ async def _collect_account_data(runtime: Runtime, user_id: int) -> dict[str, Any
         "dms": await _collect_dms(runtime, user_id),
         "deleted": await _collect_deleted_messages(runtime, user_id),
     }
+
+
+async def _write_keyrings(runtime: Runtime, archive: ZipWriter, user_id: int) -> None:
+    """Write the keyring of each DM key. An earlier one may have what the current one lacks."""
+    cards = await runtime.metadata.dm_cards(user_id)
+    files = await runtime.metadata.dm_key_files(user_id)
+    keyrings = {file.card: file.data for file in files if file.name == KEYRING}
+    for number, card in enumerate(cards, 1):
+        name = "keyring.age" if number == len(cards) else f"earlier_keyrings/{number}.age"
+        if card.hash in keyrings:
+            await archive.write(name, keyrings[card.hash])
 
 
 async def _collect_claims(runtime: Runtime, user_id: int) -> list[dict[str, Any]]:

@@ -22,6 +22,7 @@ class ServerConfigObject(Struct, kw_only=True):
     has_sso: bool = False
     public_url: str | None = None
     guest_links: bool = False
+    encrypted_dms: bool = False
 
 
 def server_config_object(settings: RuntimeSettings) -> ServerConfigObject:
@@ -36,6 +37,7 @@ def server_config_object(settings: RuntimeSettings) -> ServerConfigObject:
         has_sso=settings.has_sso,
         public_url=settings.public_url,
         guest_links=settings.guest_links,
+        encrypted_dms=settings.encrypted_dms,
     )
 
 

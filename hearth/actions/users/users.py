@@ -147,7 +147,7 @@ async def get_my_user(scope: UserScope) -> PrivateUserObject:
         scope.caller.bearer,
     )
     if bearer is not None:
-        rendered.bio = rendered.pronouns = rendered.operator = UNSET
+        rendered.bio = rendered.pronouns = rendered.operator = rendered.dm_card = UNSET
         # Other services link accounts by a verified address.
         rendered.verified = rendered.verified and rendered.email is not None
         if "email" not in bearer.scopes:

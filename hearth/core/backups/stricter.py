@@ -191,6 +191,7 @@ SETTINGS = {
     "applications.per_person": Setting(10, min),
     "discovery.enabled": _ON,
     "archive.enabled": _OFF,
+    "encrypted_dms.enabled": _ON,
     "previews.enabled": _ON,
     "previews.refused_domains": Setting([], _union),
     "media.allowed_types": Setting([], _allowed_types),

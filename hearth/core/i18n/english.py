@@ -39,6 +39,8 @@ pictures/           your avatar and banner, those that you have in guilds, and y
 messages.jsonl      your messages, one in each line, also from places that you have left
 files/ID/NAME       the files that you sent; ID is the attachment's id in messages.jsonl
 deleted.json        IDs of your messages that moderators deleted, while they can be restored
+keyring.age         the keys of your encrypted DMs; your DM key is its passphrase
+earlier_keyrings/   the same for each DM key that you have replaced, oldest first
 missing_files.txt   files that the server has lost, if there are any
 
 Passwords, tokens and secrets are kept only as hashes or sealed, and are not here.

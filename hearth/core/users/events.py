@@ -246,6 +246,16 @@ class UserCharactersUpdate(UserEvent):
         return {"id": self.character_id and str(self.character_id), "character": self.character}
 
 
+@event("DM_KEYS_UPDATE", intent=USERS_ONLY_INTENT, to="user")
+class DmKeysUpdate(UserEvent):
+    """The user's card for encrypted DMs, whose hash is `card`, or one of its key files changed."""
+
+    card: str
+
+    def data(self, context: EventContext) -> Any:
+        return {"card": self.card}
+
+
 @event("USER_GIFS_UPDATE", intent=USERS_ONLY_INTENT, to="user")
 class UserGifsUpdate(UserEvent):
     """The user's favorite or recent GIFs changed. Clients fetch them again."""

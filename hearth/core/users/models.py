@@ -181,6 +181,8 @@ class PrivateUserObject(UserObject, gc=False, kw_only=True):
     token: str | UnsetType = UNSET
     operator: bool | UnsetType = UNSET
     """Present for users who can open the console of the server."""
+    dm_card: str | UnsetType = UNSET
+    """The hash of the current card, for users who have set up encrypted DMs."""
 
 
 def user_object(user: User) -> UserObject:
@@ -223,6 +225,7 @@ def private_user_object(
         email=email,
         verified=verified,
         operator=operator,
+        dm_card=user.dm_card or UNSET,
         locale=locale,
         bio=bio,
         pronouns=pronouns,

@@ -43,6 +43,7 @@ _LIVE_FIELDS = (
     "sticker_packs", "discovery", "media", "answer_s", "keep_deleted_s", "guests_check_voice",
     "gif_provider", "direct_gifs", "limits", "identity", "icon", "public_archive", "guild_creators",
     "guest_links",
+    "encrypted_dms",
 )  # fmt: skip
 """The runtime settings that change without a restart."""
 

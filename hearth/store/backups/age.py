@@ -11,6 +11,7 @@ from typing import Any, BinaryIO
 
 from hearth.core.backups.manifest import FileDigest
 from hearth.core.text.decoding import decode_text
+from hearth.core.bech32 import encode_bech32
 from hearth.store.backups.errors import RepositoryError
 from hearth.store.filesystem import FileCopier, read_chunks
 from hearth.store.free_space import NO_SPACE_ERRNOS, disk_full_error
@@ -18,10 +19,6 @@ from hearth.store.free_space import NO_SPACE_ERRNOS, disk_full_error
 _rage: Any = import_module("pyrage")  # It has no type annotations.
 
 PRIVATE_KEY_PREFIX = "AGE-SECRET-KEY-"
-
-_BECH32_ALPHABET = "qpzry9x8gf2tvdw0s3jn54khce6mua7l"
-_BECH32_GENERATOR = (0x3B6A57B2, 0x26508E6D, 0x1EA119FA, 0x3D4233DD, 0x2A1462B3)
-"""The alphabet and the checksum of Bech32 (BIP 173), in which age writes keys."""
 
 _MAX_KEY_FILE_BYTES = 64 << 10
 
@@ -93,24 +90,10 @@ class FileKeyring:
 
     def private_key(self, hash: str) -> str:
         """Return the key that opens this one file."""
-        return _bech32(PRIVATE_KEY_PREFIX.lower(), self._derive("key", hash)).upper()
+        return encode_bech32(PRIVATE_KEY_PREFIX.lower(), self._derive("key", hash)).upper()
 
     def _derive(self, *words: str) -> bytes:
         return hmac.digest(self._secret, " ".join(("backups", *words)).encode(), "sha256")
-
-
-def _bech32(prefix: str, key: bytes) -> str:
-    """Encode a 32-byte key in Bech32, the only format that `pyrage` accepts."""
-    bits = int.from_bytes(key) << 4
-    values = [bits >> shift & 31 for shift in range(255, -1, -5)]
-    head = [*(ord(char) >> 5 for char in prefix), 0, *(ord(char) & 31 for char in prefix)]
-    check = 1
-    for value in (*head, *values, *[0] * 6):
-        top, check = check >> 25, (check & 0x1FFFFFF) << 5 ^ value
-        for bit, term in enumerate(_BECH32_GENERATOR):
-            check ^= term if top >> bit & 1 else 0
-    values += [(check ^ 1) >> shift & 31 for shift in range(25, -1, -5)]
-    return f"{prefix}1{''.join(_BECH32_ALPHABET[value] for value in values)}"
 
 
 def encrypt(

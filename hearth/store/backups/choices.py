@@ -47,6 +47,7 @@ _GRANT = f"{_USER} AND application_id IN shared_applications"
 _BOT = f"{_USER} AND user_id IN (SELECT id FROM main.users WHERE bot)"
 _UNEXPIRED = "expires_at_ms > 1000 * strftime('%s')"
 _CHARACTER_AVATAR = "path LIKE 'avatars/%' AND path <> 'avatars/' || user_id"
+_HAS_PASSKEY = "(passkey_id IS NULL OR passkey_id IN (SELECT id FROM main.passkeys))"
 _SHARED = "users", "guilds", "channels", "applications"
 
 
@@ -68,6 +69,10 @@ CHOICES = (
     Choice("two-factor authentication", "second_factors", _USER),
     Choice("two-factor authentication", "recovery_codes", _USER),
     Choice("passkeys", "passkeys", _USER),
+    # Only a passkey's copy is ever deleted here: a keyring may be the last one.
+    Choice("DM keys", "dm_key_files", f"{_USER} AND passkey_id NOT NULL", "delete"),
+    Choice("DM keys", "dm_key_files", f"{_USER} AND {_HAS_PASSKEY}", "update insert"),
+    Choice("DM keys", "dm_cards", _USER, "insert"),
     Choice("linked providers", "identities", _USER, columns="user_id issuer subject"),
     Choice("email addresses", "mail_addresses", _USER),
     Choice("email addresses", "former_addresses", _USER, optional=True),
@@ -361,7 +366,8 @@ def keep_revocations(restored: Path, messages: Path | None, newer: str, since: f
         Choice("session revocations", "tokens", f"{_USER} AND {shared}", "delete"),
         Choice("invite revocations", "invites", shared, "delete"),
         Choice("template revocations", "templates", f"{_GUILD} AND {shared}", "delete"),
-        *(choice for choice in CHOICES if choice.table == "erased_messages"),
+        Choice("DM keys", "dm_key_files", f"{_USER} AND passkey_id IS NULL", "insert"),
+        *(choice for choice in CHOICES if choice.table in ("dm_cards", "erased_messages")),
     )
     try:
         with closing(sqlite3.connect(f"{restored.absolute().as_uri()}?mode=rw", uri=True)) as sql:
@@ -420,6 +426,8 @@ def _copy_choices(
                 changes = _copy_rows(sql, choice)
                 if choice.table == "recipients" and _columns(sql, "main", "recipients"):
                     _replace_group_owners(sql)
+                if choice.table == "dm_cards" and changes:
+                    _retire_older_cards(sql)
                 if choice.table == "erased_messages":
                     changes, is_possible = _erase_again(sql, messages)
                 else:
@@ -471,6 +479,19 @@ def _replace_group_owners(sql: sqlite3.Connection) -> None:
         " ORDER BY r.user_id IS NOT c.owner_id, r.joined_at_ms LIMIT 1), owner_id)"
         f" WHERE type = {ChannelType.GROUP_DM:d}"
         " AND owner_id IS NOT (SELECT c.owner_id FROM newer.channels c WHERE c.id = channels.id)"
+    )
+
+
+def _retire_older_cards(sql: sqlite3.Connection) -> None:
+    """Make each user's newest card current, and delete the passkeys' copies of other keys."""
+    sql.execute(
+        "UPDATE main.users SET dm_card = (SELECT hash FROM main.dm_cards WHERE user_id = users.id"
+        " ORDER BY published_at_ms DESC) WHERE id IN people"
+        " AND id IN (SELECT user_id FROM main.dm_cards)"
+    )
+    sql.execute(
+        "DELETE FROM main.dm_key_files WHERE passkey_id NOT NULL"
+        " AND card IS NOT (SELECT dm_card FROM main.users WHERE id = dm_key_files.user_id)"
     )
 
 

@@ -31,6 +31,7 @@ from hearth.store.metadata.queries.characters import CHARACTERS
 from hearth.store.metadata.queries.claims import AUTHOR_TABLES
 from hearth.store.metadata.queries.commands import COMMAND_PERMISSIONS, COMMANDS
 from hearth.store.metadata.queries.devices import DEVICE_USES, DEVICES
+from hearth.store.metadata.queries.dm_keys import DM_CARDS, DM_KEY_FILES
 from hearth.store.metadata.queries.dms import RECIPIENTS
 from hearth.store.metadata.queries.email import (
     DIGESTS,
@@ -205,6 +206,8 @@ TABLES: tuple[Table[Any], ...] = (
     DEVICE_USES,
     VOICE_REMOTES,
     LOGIN_CODES,
+    DM_CARDS,
+    DM_KEY_FILES,
     SECURITY_EVENTS,
     FORMER_ADDRESSES,
     OUTBOX,

@@ -33,6 +33,7 @@ from hearth.store.metadata.queries.commands import CommandQueries
 from hearth.store.metadata.queries.console import ConsoleQueries
 from hearth.store.metadata.queries.consumers import CursorQueries
 from hearth.store.metadata.queries.devices import DeviceQueries
+from hearth.store.metadata.queries.dm_keys import DmKeyQueries
 from hearth.store.metadata.queries.dms import DmQueries
 from hearth.store.metadata.queries.email import EmailQueries
 from hearth.store.metadata.queries.emojis import EmojiQueries
@@ -166,6 +167,7 @@ class SqlMetadataStore(
     ScheduledMessageQueries,
     CharacterQueries,
     LoginMethodQueries,
+    DmKeyQueries,
     SecurityQueries,
     RelationshipQueries,
     StickerQueries,

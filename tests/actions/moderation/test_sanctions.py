@@ -78,7 +78,7 @@ ACCOUNT_WIDE = names("""
     update_presence update_proto_settings update_relationship update_scheduled_message
     update_user_settings set_archive_consent set_bridge_consent
     approve_login_code create_login_code delete_login_code create_recovery_key
-    secure_my_account remove_review_item
+    secure_my_account remove_review_item publish_dm_card save_dm_key_file
     create_character update_character delete_character import_characters download_character_avatar
     get_or_create_calendar_address delete_calendar_address
 """)

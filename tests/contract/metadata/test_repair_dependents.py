@@ -31,7 +31,7 @@ NEEDS_NO_LOCK = {
     "It admits nobody until a moderator approves it.": "join_requests",
     "It is useless while its account is suspended.": """
         credentials second_factors recovery_codes passkeys identities mail_addresses harvests
-        relationships notes characters digests""",
+        relationships notes characters digests dm_cards dm_key_files""",
     "The repair pauses the bridge, and empties the archive.": """
         bridged_channels bridge_streams bridge_pairs bridge_changes bridge_titles bridge_members
         bridge_consents archive_consents""",

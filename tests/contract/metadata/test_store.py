@@ -176,6 +176,8 @@ async def test_saving_a_record_again_replaces_it(populated: SqlMetadataStore) ->
         replace(entities.security_event, alert=False),
         replace(entities.former_address, session_id=None),
         replace(entities.login_code, device=None, approved=False),
+        replace(entities.dm_card, published_at_ms=1),
+        replace(entities.dm_key_file, version=3, passkey_id=None),
         replace(entities.kept_restriction, name="Tea"),
         replace(entities.page_entry, title=None),
         replace(entities.page_version, public=False),
@@ -188,6 +190,16 @@ async def test_saving_a_record_again_replaces_it(populated: SqlMetadataStore) ->
         assert entity in stored
     assert len(stored) == len(ENTITIES)
     assert kinds | {Mention, RecoveryCode, DismissedMention} == {table.struct for table in TABLES}
+
+
+async def test_only_the_card_that_a_user_names_is_current(populated: SqlMetadataStore) -> None:
+    retired = replace(entities.dm_card, hash="c2", published_at_ms=1)
+    await populated.commit([retired, replace(entities.dm_card, user_id=BOB)], [])
+    assert await populated.dm_cards(ANN) == [retired, entities.dm_card]
+    assert await populated.current_dm_cards([ANN, BOB]) == {ANN: entities.dm_card}
+    assert await populated.dm_key_file_version(ANN, "c1", entities.dm_key_file.name) == 2
+    await populated.commit([], [entities.passkey])
+    assert await populated.dm_key_file_version(ANN, "c1", entities.dm_key_file.name) == 0
 
 
 async def test_the_last_record_with_a_key_is_saved(populated: SqlMetadataStore) -> None:
@@ -275,7 +287,7 @@ async def test_deleting_a_guild_deletes_its_records(populated: SqlMetadataStore)
         "relationships", "notes", "settings", "notification_settings", "dismissed_mentions",
         "saved_messages", "scheduled_messages", "harvests", "notification_decisions",
         "assets", "mail_addresses", "letters", "digests", "known_devices",
-        "passkeys", "used_challenges", "identities", "login_codes",
+        "passkeys", "used_challenges", "identities", "login_codes", "dm_cards", "dm_key_files",
         "security_events", "former_addresses",
         "authorizations", "authorization_codes", "access_tokens", "signing_keys",
         "devices", "device_uses", "visits", "imports", "objections", "erasures", "scheduled_logins",

@@ -19,6 +19,7 @@ from hearth.core.bots.interactions.models import EphemeralMessage, Interaction
 from hearth.core.bots.request_log import RequestLog, RequestLogEntry
 from hearth.core.community.archive.models import ArchiveConsent
 from hearth.core.community.role_menus.models import AutoRole
+from hearth.core.e2ee.keys import DmCard, DmKeyFile
 from hearth.core.guilds.audit_log import AuditEntry
 from hearth.core.guilds.bans import Ban, BanSweep
 from hearth.core.guilds.channels import Channel, ChannelBridge, Overwrite, Temporary
@@ -89,6 +90,7 @@ ann = User(
     bot=True,
     flags=1 << 40,
     skeleton="ann",
+    dm_card="c1",
 )
 bob = User(id=BOB, username="bob")
 bot = User(id=BOT, username="bot", bot=True)
@@ -603,7 +605,11 @@ identity = SsoIdentity(
     locked=True,
     grants=("1/2",),
 )
-SIGN_IN = [passkey, used_challenge, identity]
+dm_card = DmCard(user_id=ANN, hash="c1", key="a2V5", recipient="age1ann", published_at_ms=1 << 41)
+dm_key_file = DmKeyFile(
+    user_id=ANN, card="c1", name="passkey-971", version=2, passkey_id=passkey.id, data=b"\x08\xf8"
+)
+SIGN_IN = [passkey, used_challenge, identity, dm_card, dm_key_file]
 
 _GRANT: dict[str, Any] = {"user_id": ANN, "application_id": application.id, "scopes": ("openid",)}
 authorization = Authorization(**_GRANT, created_at_ms=14)
@@ -666,6 +672,7 @@ login_code = LoginCode(
     token=b"\x09",
     device=b"\x0a",
     approved=True,
+    transfer=b"\x0b\xf5",
 )
 security_event = SecurityEvent(
     id=974,
@@ -919,6 +926,7 @@ async def stored_entities(directory: SqlMetadataStore) -> list[Struct]:
     found += [*await directory.list_due_emails(8, 10), *await directory.list_known_devices(ANN)]
     found += [*await directory.passkeys(ANN), *await directory.identities(ANN)]
     found += await directory.used_challenges(ANN)
+    found += [*await directory.dm_cards(ANN), *await directory.dm_key_files(ANN)]
     found += [*await directory.list_authorizations(ANN), *await directory.list_signing_keys()]
     found += await directory.list_authorization_codes(ANN, application.id)
     found += await directory.list_access_tokens(ANN, application.id)

@@ -368,6 +368,10 @@ async def no_character(app: RoleMatrixEnv) -> dict[str, Any]:
     return {"character_id": 1}
 
 
+async def a_keyring(app: RoleMatrixEnv) -> dict[str, Any]:
+    return {"name": "keyring"}
+
+
 async def a_harvest(app: RoleMatrixEnv) -> dict[str, Any]:
     return {"harvest_id": 1}
 
@@ -725,6 +729,7 @@ async def an_integration(app: RoleMatrixEnv) -> dict[str, Any]:
 
 
 NO_MANAGER = {"stranger": 50001} | dict.fromkeys(("member", "below", "above", "blind"), 50013)
+NO_CARD = {"key": "x", "recipient": "x", "previous": None, "keyring": "eA==", "contacts": "eA=="}
 NO_LOGIN_CODE = {"code": "x", "secret": "x" * 32}
 NO_PASSKEY = {"ticket": "x", "credential": "{}"}
 NO_VISIT = {"ticket": "x", "provider": "x", "code": "x", "state": "x"}
@@ -765,6 +770,10 @@ REST: dict[str, Row] = {
     "check_login_code": Row(dict.fromkeys(ROLES, 990053), body=NO_LOGIN_CODE),
     "claim_login_code": Row(dict.fromkeys(ROLES, 990053), body=NO_LOGIN_CODE),
     "login_with_code": Row(dict.fromkeys(ROLES, 990053), body={"ticket": "x"}),
+    "get_dm_keys": Row(people(200)),
+    "publish_dm_card": Row(people(50035), body=NO_CARD | {"password": "x"}),
+    "save_dm_key_file": Row(people(50035), body={"data": "eA==", "proof": "x"}, prepare=a_keyring),
+    "get_dm_card": Row(people(200), prepare=somebody),
     "list_passkeys": Row(people(200)),
     "get_passkey_signals": Row(people(200)),
     "check_passkey": Row(dict.fromkeys(ROLES, 200), body={"credential": "x"}),

@@ -30,6 +30,14 @@ from tests.contract.samples.entities import ANN, BOB, BOT, GUILD
 from tests.support.earlier_versions import ROLLBACK_FORMATS
 from tests.support.paths import GOLDEN_FORMATS, GOLDEN_SCHEMAS
 
+ADD_KEYRING = f"INSERT INTO dm_key_files VALUES ({ANN}, 'c1', 'keyring', 1, NULL, x'01');"
+REPLACE_CARD = (
+    f"INSERT INTO dm_cards VALUES ({ANN}, 'c2', 'key', 'age1', 1 << 42);"
+    f" UPDATE users SET dm_card = 'c2' WHERE id = {ANN};"
+    " DELETE FROM dm_key_files WHERE passkey_id NOT NULL;"
+    f" INSERT INTO dm_key_files VALUES ({ANN}, 'c2', 'keyring', 1, NULL, x'02')"
+)
+
 KEPT = {
     "passwords": ["UPDATE credentials SET password_hash = 'new'"],
     "two-factor authentication": [
@@ -38,6 +46,12 @@ KEPT = {
         f"INSERT INTO second_factors VALUES ({BOB}, x'01', 0)",
     ],
     "passkeys": ["DELETE FROM passkeys"],
+    "DM keys": [
+        REPLACE_CARD,
+        ADD_KEYRING,
+        "UPDATE dm_key_files SET version = 3, data = x'03'",
+        "DELETE FROM dm_key_files",
+    ],
     "linked providers": ["DELETE FROM identities"],
     "email addresses": [
         "DELETE FROM mail_addresses",
@@ -428,3 +442,26 @@ def test_a_deleted_account_is_not_taken_for_a_removal(restore: Restore, tmp_path
         f"DELETE FROM recipients WHERE user_id = {ANN}"
     )
     assert "group DM removals" not in restore(before + deletion, before=before)
+
+
+def test_a_backup_keeps_the_keys_that_newer_data_has_lost(restore: Restore, tmp_path: Path) -> None:
+    lost = "DELETE FROM dm_cards; UPDATE users SET dm_card = NULL"
+    restore(lost, before=ADD_KEYRING)
+    rows = read_rows(tmp_path / "older")
+    assert len(rows["dm_key_files"]) == 2
+    assert len(rows["dm_cards"]) == 1
+    assert "c1" in {row[-1] for row in rows["users"]}
+
+
+@pytest.mark.parametrize(("published_at_ms", "current"), [(1 << 42, "c2"), (1, "c1")])
+def test_diverged_data_adds_its_cards_and_the_newest_is_current(
+    restore: Restore, tmp_path: Path, published_at_ms: int, current: str
+) -> None:
+    restore("")
+    with closing(sqlite3.connect(tmp_path / "newer")) as sql:
+        sql.executescript(REPLACE_CARD.replace("1 << 42", str(published_at_ms)))
+    keep_revocations(tmp_path / "older", None, readonly_uri(tmp_path / "newer"), 1)
+    rows = read_rows(tmp_path / "older")
+    assert {row[-1] for row in rows["users"] if row[0] == ANN} == {current}
+    names = {row[2] for row in rows["dm_key_files"]}
+    assert names == ({"keyring"} if current == "c2" else {"keyring", "passkey-971"})

@@ -32,6 +32,8 @@ _ALERTS: frozenset[SecurityEventType] = frozenset(
         "second_factor_disabled",
         "backup_codes_created",
         "recovery_key_created",
+        "dm_key_created",
+        "dm_key_replaced",
         "app_authorized",
         "bot_token_reset",
         "app_secret_reset",

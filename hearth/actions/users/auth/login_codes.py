@@ -11,7 +11,7 @@ The session is an ordinary one from step 3, so whatever ends sessions also stops
 import hashlib
 import hmac
 
-from msgspec import Struct
+from msgspec import UNSET, Struct
 from msgspec.structs import replace
 
 from hearth.actions.users.auth import tickets
@@ -160,7 +160,7 @@ async def approve_login_code(scope: HumanScope, body: LoginCodeApproval) -> None
         address=hash_ip_address(runtime, facts.address),
         method_id=approver.method_id,  # Deleting a passkey also ends what its sessions have let in.
     )
-    approved = replace(row, device=None, approved=True)
+    approved = replace(row, device=None, approved=True, transfer=body.transfer)
     steps = new_device_steps(runtime, caller_id, facts)
     async with follow_up(scope, *steps, background=True) as entries:
         await save_session(runtime, token, "code", [approved, *entries], approver=approver)
@@ -169,7 +169,8 @@ async def approve_login_code(scope: HumanScope, body: LoginCodeApproval) -> None
 @operation("DELETE", PATH, lock="call", extension=True)
 async def delete_login_code(scope: HumanScope) -> None:
     """Cancel this session's login code. A device that is already approved stays logged in."""
-    if (row := await scope.runtime.metadata.session_login_code(scope.caller.token)) is not None:
+    row = await scope.runtime.metadata.session_login_code(scope.caller.token)
+    if row is not None and row.transfer is None:  # The device may not have fetched it yet.
         await scope.runtime.write([], [row])
 
 
@@ -225,7 +226,8 @@ async def login_with_code(scope: PublicScope, body: LoginCodeFinish) -> LoginCod
     # In the other order, an approval between the two reads would look like a revoked session.
     row = await runtime.metadata.login_code(waiting.link_hash)
     if await runtime.metadata.token(_hash_token(waiting.token)) is not None:
-        return LoginCodeTokenObject(token=waiting.token)
+        row = await runtime.metadata.login_code(waiting.link_hash)  # It may be approved only now.
+        return LoginCodeTokenObject(token=waiting.token, transfer=(row and row.transfer) or UNSET)
     if row is None or row.approved or not _is_current(runtime, row):
         raise ApiError(INVALID_LOGIN_CODE)
     return LoginCodeTokenObject()
@@ -256,7 +258,7 @@ async def _require_code(scope: PublicScope, body: LoginCodeClaim) -> tuple[Login
 
 
 async def prune_login_codes(runtime: Runtime) -> None:
-    """Delete expired codes, which can hold details of a device."""
+    """Delete expired codes, which can hold details of a device, or an encrypted DM key."""
     before_ms = runtime.expiry_clock.now_ms() - TICKET_TTL_S * 1000
     if expired := await runtime.metadata.list_login_codes(before_ms):
         await runtime.write([], expired)

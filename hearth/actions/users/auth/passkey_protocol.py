@@ -92,6 +92,7 @@ def creation_options(
             "userVerification": "required",
         },
         attestation="none",
+        extensions={"prf": {}},  # A passkey can hold a DM key only if it was created with this.
     )
 
 

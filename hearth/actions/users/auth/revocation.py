@@ -95,6 +95,7 @@ async def plan_revocation(
     spared: Collection[Access] = (),
     keep_method_id: int | None = None,
     is_proven: bool = True,
+    erases_dm_key: bool = False,
     trusts_signup: bool = False,
     held_since_ms: int = 0,
 ) -> Revocation:
@@ -102,15 +103,18 @@ async def plan_revocation(
 
     `sessions` and the kinds of access in `chosen` end in any case. `spared` and
     `keep_method_id` stay, because the caller has just used them. Only a request that `is_proven` by
-    more than a token makes devices erase their drafts. With `trusts_signup`, what the user set up
-    when they signed up doesn't count as recent. `held_since_ms` is when the caller got the session,
-    address or key with which they recover the account. It is 0 for an operator.
+    more than a token makes devices erase their drafts, and with `erases_dm_key` also that key.
+    With `trusts_signup`, what the user set up when they signed up doesn't count as recent.
+    `held_since_ms` is when the caller got the session, address or key with which they recover the
+    account. It is 0 for an operator.
     """
     runtime, user_id = scope.runtime, scope.aggregate.id
     effects = {access: row[trigger] for access, row in EFFECTS.items()}
     plan = Revocation(scope, trigger)
     effects |= dict.fromkeys(spared, Effect.STAYS)
-    remaining = await _plan_sessions(plan, effects, sessions, is_proven=is_proven)
+    remaining = await _plan_sessions(plan, effects, sessions)
+    if is_proven:
+        plan.store += revocation_rows(runtime, plan.sessions, erases_dm_key=erases_dm_key)
     ended_ids = {token.session for token in plan.sessions}
 
     def applies(access: Access) -> bool:
@@ -145,7 +149,7 @@ async def plan_revocation(
 
 
 async def _plan_sessions(
-    plan: Revocation, effects: dict[Access, Effect], chosen: Collection[Token], *, is_proven: bool
+    plan: Revocation, effects: dict[Access, Effect], chosen: Collection[Token]
 ) -> set[int]:
     """End sessions, and return the IDs of the others.
 
@@ -168,8 +172,6 @@ async def _plan_sessions(
             plan.sessions.append(token)
     if effects[Access.OWN_SESSION] is Effect.RENEWED and scope.caller.token and not plan.new_token:
         raise ApiError(UNAUTHORIZED)
-    if is_proven:
-        plan.store += revocation_rows(runtime, plan.sessions)
     if effects[Access.SCHEDULED_MESSAGE] in (Effect.WITH_SESSION, Effect.ENDS):
         trusted = {} if effects[Access.SCHEDULED_MESSAGE] is Effect.ENDS else surviving
         held, events = await hold_scheduled(runtime, user_id, trusted)

@@ -52,8 +52,9 @@ async def list_auth_sessions(scope: HumanScope) -> AuthSessionsObject:
 async def logout_auth_sessions(scope: HumanScope, body: AuthSessionsLogout) -> None:
     """End some of the caller's login sessions and close their connections.
 
-    With `password`, those devices also erase their drafts. Without it, a session can log out
-    devices that have just logged in only once an hour.
+    With `password`, those devices also erase their drafts, and with `erase_dm_key` their key for
+    encrypted DMs. Without it, a session can log out devices that have just logged in only once an
+    hour.
     """
     runtime, caller_id = scope.runtime, scope.caller.user_id
     if body.password:
@@ -77,7 +78,7 @@ async def logout_auth_sessions(scope: HumanScope, body: AuthSessionsLogout) -> N
         if not is_proven and await _is_chasing_logins(scope, tokens, revoked):
             raise invalid_form((("password",), "BASE_TYPE_REQUIRED", "This field is required"))
         plan = await plan_revocation(
-            scope, Trigger.DEVICE_LOGOUT, sessions=revoked, is_proven=is_proven
+            scope, Trigger.DEVICE_LOGOUT, sessions=revoked, is_proven=is_proven, erases_dm_key=body.erase_dm_key
         )
         plan.record(await build_security_event(scope, "logout_others"))
     await plan.commit()

@@ -4,6 +4,7 @@ from typing import Annotated, Literal
 
 from msgspec import UNSET, Meta, Struct, UnsetType
 
+from hearth.core.e2ee.keys import KeyFileData
 from hearth.core.users.auth.login_methods import Ticket
 from hearth.core.users.auth.models import CurrentPassword
 
@@ -26,6 +27,8 @@ class LoginCode(Struct, frozen=True, gc=False, kw_only=True):
     device: bytes | None = None
     """Encrypted details of that device, until it is approved."""
     approved: bool = False
+    transfer: bytes | None = None
+    """The DM key for the approved device, under a passphrase that the server never sees."""
 
 
 class LoginCodeCreate(Struct, kw_only=True):
@@ -57,9 +60,13 @@ class LoginCodeStatusObject(Struct, gc=False, kw_only=True):
 
 
 class LoginCodeApproval(Struct, kw_only=True):
-    """Request body for approve_login_code: the number that the new device shows."""
+    """Request body for approve_login_code: the number that the new device shows.
+
+    `transfer` is an encrypted file that the new device gets along with its token.
+    """
 
     number: Annotated[str, Meta(max_length=16)]
+    transfer: KeyFileData | None = None
 
 
 class LoginCodeClaim(Struct, kw_only=True):
@@ -89,6 +96,7 @@ class LoginCodeFinish(Struct, kw_only=True):
 
 
 class LoginCodeTokenObject(Struct, gc=False, kw_only=True):
-    """The new device's token. It is absent until the device is approved."""
+    """The new device's token, and the approval's `transfer`. Both are absent until then."""
 
     token: str | UnsetType = UNSET
+    transfer: bytes | UnsetType = UNSET

@@ -303,6 +303,7 @@ class AuthSessionsLogout(Struct, kw_only=True):
         list[Annotated[str, Meta(max_length=64)]], Meta(min_length=1, max_length=64)
     ]
     password: CurrentPassword | UnsetType | None = UNSET
+    erase_dm_key: bool = False
 
 
 class SessionStatusForm(Struct, kw_only=True):
@@ -312,9 +313,13 @@ class SessionStatusForm(Struct, kw_only=True):
 
 
 class SessionStatusObject(Struct, gc=False):
-    """Whether a user or the operator ended a session. False if the server does not know it."""
+    """Whether a user or the operator ended a session. False if the server does not know it.
+
+    A device erases its DM key only after a `device_logout`, because it may hold the last copy.
+    """
 
     ended: bool
+    reason: Literal["device_logout", "other"] | None = None
 
 
 def auth_session_object(token: Token, id_hash: str, used_at_ms: int) -> AuthSessionObject:

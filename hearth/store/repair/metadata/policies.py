@@ -107,6 +107,9 @@ POLICIES = {
     "devices": Policy("push devices"),
     "device_uses": _bookkeeping("push delivery times"),
     "voice_remotes": Policy("voice remotes"),
+    "dm_cards": _bookkeeping("public keys for encrypted DMs"),
+    # A passkey's copy may have been deleted, but a keyring may be the only one.
+    "dm_key_files": Policy("key files for encrypted DMs", "b.passkey_id IS NULL"),
     "guest_visits": _transient("visits of guests"),
     "erasures": _bookkeeping("records of deleted accounts"),
     "visits": _bookkeeping("dates of last visits"),

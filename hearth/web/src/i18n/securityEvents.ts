@@ -28,6 +28,8 @@ export const securityEvents = texts("securityEvents", {
     second_factor_disabled: "Two-factor authentication turned off",
     backup_codes_created: "Recovery codes generated",
     recovery_key_created: "Recovery key created",
+    dm_key_created: "DM key created",
+    dm_key_replaced: "DM key replaced",
     app_authorized: "App authorized",
     bot_added: "Bot added to a community",
     guild_transferred: "Community transferred",

@@ -73,6 +73,7 @@ test.each([
   ["POST", "/users/@me/mfa/webauthn/credentials", "passkey_added"],
   ["POST", "/users/@me/sso/identities", "identity_added"],
   ["POST", "/users/@me/recovery-key", "recovery_key_created"],
+  ["POST", "/users/@me/dm-keys", "dm_key_replaced"],
   ["POST", "/users/@me/mfa/codes-verification", "backup_codes_created"],
   ["POST", "/users/@me/security/review/remove", "email_removed"],
   ["POST", "/oauth2/authorize?client_id=1", "app_authorized"],

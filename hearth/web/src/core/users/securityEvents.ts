@@ -24,6 +24,7 @@ const CAUSES: [request: RegExp, types: string[], field?: string][] = [
   [/^POST .*\/webauthn\/credentials$/, ["passkey_added"]],
   [/^POST .*\/sso\/identities$/, ["identity_added"]],
   [/^POST .*\/recovery-key$/, ["recovery_key_created"]],
+  [/^POST .*\/dm-keys$/, ["dm_key_created", "dm_key_replaced"]],
   [/^POST .*\/security\/review\/remove$/, ["email_removed", "second_factor_disabled"]],
   [/^POST \/oauth2\/authorize\b/, ["app_authorized", "bot_added"]],
   [/^POST \/applications\/\d+\/bot\/reset$/, ["bot_token_reset"]],

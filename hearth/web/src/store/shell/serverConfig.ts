@@ -12,6 +12,7 @@ const DEFAULTS: Omit<ServerConfigObject, "identity"> = {
   guild_creators: "everyone",
   has_sso: false,
   guest_links: false,
+  encrypted_dms: false,
   public_url: null,
   limits: { message_length: 4000, emojis: 250, stickers: 60, sounds: 48 },
 };
