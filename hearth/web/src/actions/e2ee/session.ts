@@ -1,6 +1,6 @@
 // Connects the logged-in person's account and conversations to the API and the stores.
 import { request } from "../../api/client.ts";
-import type { Id } from "../../core/api/types.ts";
+import { ChannelType, type Id } from "../../core/api/types.ts";
 import { Account } from "../../core/e2ee/account.ts";
 import { Conversation } from "../../core/e2ee/conversation.ts";
 import type { Call, KeyStatus, Review } from "../../core/e2ee/types.ts";
@@ -24,6 +24,13 @@ export function myAccount(): Account {
   return account;
 }
 
+/** A DM shows only its first recipient, so a server could hide a reader behind them. */
+function shownRecipients(channelId: Id): Id[] {
+  const channel = channels[channelId];
+  const ids = channel?.recipient_ids ?? [];
+  return channel?.type === ChannelType.GROUP_DM ? ids : ids.slice(0, 1);
+}
+
 export function conversationOf(channel: Id): Conversation {
   const owner = myAccount();
   let conversation = conversations.get(channel);
@@ -31,7 +38,7 @@ export function conversationOf(channel: Id): Conversation {
     conversation = new Conversation({
       account: owner,
       channel,
-      shown: () => channels[channel]?.recipient_ids ?? [],
+      shown: () => shownRecipients(channel),
       onReview: (review) => noteReview(channel, review),
     });
     conversations.set(channel, conversation);

@@ -91,6 +91,7 @@ export class Account {
     const pendingKey = this.store.read().pendingKey ?? generateDmKey();
     this.#update({ pendingKey });
     const keys = await deriveKeys(this.user, pendingKey);
+    this.remember({ identities: [keys.identity] });
     await this.#publish(keys, replaces, password);
     await this.#adopt(keys, this.stored);
   }
@@ -145,9 +146,9 @@ export class Account {
     this.#update({ contacts: acceptCard(this.store.read().contacts, card, this.now()) });
   }
 
-  async #publish({ dmKey, identity, card }: OwnKeys, previous: string | null, password: string): Promise<void> {
+  async #publish({ dmKey, card }: OwnKeys, previous: string | null, password: string): Promise<void> {
     const state = this.store.read();
-    const keyring = await lockText(keyringText(union(state.identities, [identity])), dmKey);
+    const keyring = await lockText(keyringText(state.identities), dmKey);
     const contacts = await lockText(JSON.stringify(acceptCard(state.contacts, card, this.now())), dmKey);
     const body = { key: card.key, recipient: card.recipient, previous, keyring, contacts, password };
     this.stored = await this.call<StoredKeys>("POST", PATH, body);
@@ -156,11 +157,13 @@ export class Account {
   /** Keep a published key's identity, and sign with that key if it's newer than this device's. */
   async #adopt(keys: OwnKeys, { cards }: StoredKeys): Promise<void> {
     const position = (card: Card) => cards.findIndex((other) => isSameCard(other, card));
-    if (position(keys.card) < 0) return;
+    const verdict = (card: Card) => judgeCard(this.store.read().contacts, card);
+    // A key from another device was published once, even if a restore has made the server forget it.
+    if (position(keys.card) < 0 && ["first", "changed"].includes(verdict(keys.card))) return;
     const own = await this.ownKeys();
     this.remember({ identities: [keys.identity] });
-    const isRetired = judgeCard(this.store.read().contacts, keys.card) === "stale";
-    if (!own || (!isRetired && position(keys.card) > position(own.card))) {
+    const isNewer = own && (verdict(own.card) === "stale" || position(keys.card) > position(own.card));
+    if (!own || (isNewer && verdict(keys.card) !== "stale")) {
       this.#update({ dmKey: keys.dmKey, isSaved: false });
       this.#acceptOwnCard(keys);
     }

@@ -96,9 +96,10 @@ export function beginConversation(contacts: Contacts, channel: Id, start: Id, ca
   return mergeContacts(trustFirstCards(contacts, cards), { conversations: { [channel]: { start, members, additions } } });
 }
 
+/** Apply a roster's additions, once. */
 export function addMembers(contacts: Contacts, channel: Id, cards: Card[], rosterHash: string): Contacts {
   const known = contacts.conversations[channel];
-  if (!known) return contacts;
+  if (!known || known.additions.includes(rosterHash)) return contacts;
   const members: Record<Id, number> = {};
   for (const { user } of cards) {
     // A member who is added again has left in between, which another device may have counted.

@@ -1,7 +1,7 @@
 // Sending to an encrypted conversation: reviews its readers, keeps its roster current, and encrypts.
 import type { Id } from "../api/types.ts";
 import type { Account } from "./account.ts";
-import { acceptCard, beginConversation, includesContacts, isMember, isSameCard, judgeCard, trustFirstCards } from "./contacts.ts";
+import { acceptCard, addMembers, beginConversation, includesContacts, isMember, isSameCard, judgeCard } from "./contacts.ts";
 import type { OwnKeys } from "./dmKey.ts";
 import { sealMessage } from "./envelope.ts";
 import { type Claim, decide, namesUser, questionCard, readRoster, signRoster } from "./roster.ts";
@@ -53,9 +53,9 @@ export class Conversation {
     return retryConflicts(async () => {
       const state = settled(await this.#refresh());
       if (this.#channel in state.contacts.conversations) return;
-      await this.#postRoster(state, []);
+      const roster = await this.#postRoster(this.#sign(state, []));
       this.#account.remember({
-        contacts: beginConversation(state.contacts, this.#channel, state.lastMessageId, state.readers, []),
+        contacts: beginConversation(state.contacts, this.#channel, state.lastMessageId, state.readers, [roster]),
       });
       await this.#account.sync();
       await this.#refresh();
@@ -64,8 +64,11 @@ export class Conversation {
 
   /** Answer questions with yes. Call this only for a tap, with the questions that the person saw. */
   async accept(questions: Question[]): Promise<void> {
+    const { readers } = await this.#refresh();
     for (const question of questions) {
       if (question.kind !== "changed") continue;
+      // The answer to an old question would retire the card that has come since, for good.
+      if (readers.some((card) => card.user === question.user && !isSameCard(card, question.card))) continue;
       const { contacts } = this.#account.store.read();
       this.#account.remember({ contacts: acceptCard(contacts, question.card, this.#account.now()) });
     }
@@ -76,7 +79,7 @@ export class Conversation {
       const state = await this.#refresh();
       if (!state.questions.length || !state.questions.every(isApproved)) return;
       const added = state.questions.map(({ user }) => user);
-      await this.#postRoster(state, added);
+      await this.#admit(state, added, (roster) => this.#postRoster(roster));
       await this.#refresh();
     });
   }
@@ -89,9 +92,8 @@ export class Conversation {
       const { card } = await this.#account.call<{ card: Card | null }>("GET", `/users/${user}/dm-card`);
       const questions = questionCard(state.contacts, user, card);
       if (!card || questions.length) throw new Doubt(questions);
-      this.#account.remember({ contacts: trustFirstCards(state.contacts, [card]) });
-      const roster = this.#sign({ ...state, readers: [...state.readers, card] }, [user]);
-      await this.#account.call("PUT", `/channels/${this.#channel}/recipients/${user}`, { roster });
+      const put = (roster: string) => this.#account.call("PUT", `/channels/${this.#channel}/recipients/${user}`, { roster });
+      await this.#admit({ ...state, readers: [...state.readers, card] }, [user], put);
     });
   }
 
@@ -163,16 +165,29 @@ export class Conversation {
     const hasReaders = last?.members.length === state.readers.length;
     const hasCards = state.readers.every((card) => last?.members.some((member) => isSameCard(member, card)));
     if (last?.hash === state.latest && hasReaders && hasCards) return last.hash;
-    return this.#postRoster(state, []);
+    return this.#postRoster(this.#sign(state, []));
   }
 
   #sign({ own, latest, readers, contacts, lastMessageId }: State, added: Id[]): string {
     const known = latest ? contacts.conversations[this.#channel] : undefined;
-    return signRoster(own, this.#channel, { previous: latest, members: readers, added, start: known?.start ?? lastMessageId });
+    const start = known?.start ?? lastMessageId;
+    return signRoster(own, this.#channel, { previous: latest, members: readers, added, start }, this.#account.now());
   }
 
-  async #postRoster(state: State, added: Id[]): Promise<string> {
+  /** Sign a roster that lets readers in, and `store` it. */
+  async #admit(state: State, added: Id[], store: (roster: string) => Promise<unknown>): Promise<void> {
     const roster = this.#sign(state, added);
+    const cards = state.readers.filter(({ user }) => added.includes(user));
+    try {
+      await store(roster);
+    } finally {
+      // A server could refuse or hide the roster now, and use it to undo a later removal.
+      const { contacts } = this.#account.store.read();
+      this.#account.remember({ contacts: addMembers(contacts, this.#channel, cards, hashSigned(roster)) });
+    }
+  }
+
+  async #postRoster(roster: string): Promise<string> {
     this.#last = undefined;
     await this.#account.call("POST", `/channels/${this.#channel}/rosters`, { roster });
     return hashSigned(roster);

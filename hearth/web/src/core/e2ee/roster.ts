@@ -15,14 +15,16 @@ export interface Claim {
   shown: Id[] | null;
 }
 
+/** `at` only makes the hash unique, so that an addition can be repeated after a failure or a restore. */
 export function signRoster(
   signer: Signer,
   channel: Id,
   fields: Pick<Roster, "previous" | "members" | "added" | "start">,
+  at = 0,
 ): string {
   const members = fields.members.map(({ user, key, recipient }) => ({ user, key, recipient }));
   members.sort((a, b) => (a.user < b.user ? -1 : 1));
-  return sign(signer, ROSTER, channel, { ...fields, members });
+  return sign(signer, ROSTER, channel, { ...fields, members, at });
 }
 
 function isCard(value: unknown): value is Card {
@@ -49,37 +51,41 @@ function trustFirstRoster(contacts: Contacts, { channel, rosters }: Claim, me: C
   const ownCards = contacts.cards[me.user] ?? [];
   const namesMe = (roster: Roster) => roster.members.some((card) => ownCards.some((own) => isSameCard(own, card)));
   const first = rosters.find(namesMe) ?? rosters.at(-1);
-  if (!first) return contacts;
-  const earlier = rosters.slice(0, rosters.indexOf(first) + 1);
-  const additions = earlier.filter(({ added }) => added.length).map(({ hash }) => hash);
-  return beginConversation(contacts, channel, first.start, first.members, additions);
+  return first ? beginConversation(contacts, channel, first.start, first.members, [first.hash]) : contacts;
 }
 
-/** Return whether a roster's additions count: a member's accepted key has signed it, and it continues the chain. */
+const isApplied = (contacts: Contacts, channel: Id, roster: Roster) =>
+  contacts.conversations[channel]?.additions.includes(roster.hash) ?? false;
+
+/** Return whether a roster's additions count. `before` is missing if the chain from an applied roster is broken. */
 function isVouchedFor(contacts: Contacts, channel: Id, roster: Roster, before: Roster | undefined, me: Card): boolean {
   if (acceptedCard(contacts, roster.user)?.key !== roster.key) return false;
   if (roster.user === me.user) return true;
-  return isMember(contacts, channel, roster.user) && before?.hash === roster.previous && namesUser(before, roster.user);
+  return isMember(contacts, channel, roster.user) && before !== undefined && namesUser(before, roster.user);
 }
 
 function applyAdditions(contacts: Contacts, { channel, rosters }: Claim, me: Card): Contacts {
-  for (const [index, roster] of rosters.entries()) {
-    if (!roster.added.length || contacts.conversations[channel]?.additions.includes(roster.hash)) continue;
-    if (!isVouchedFor(contacts, channel, roster, rosters[index - 1], me)) continue;
-    const cards = roster.members.filter((card) => roster.added.includes(card.user));
-    contacts = addMembers(contacts, channel, cards, roster.hash);
+  // The chain shows that an addition is newer than this account's entry, and not a replay from before it.
+  let before: Roster | undefined;
+  for (const roster of rosters) {
+    if (before?.hash !== roster.previous) before = undefined;
+    if (roster.added.length && isVouchedFor(contacts, channel, roster, before, me)) {
+      const cards = roster.members.filter((card) => roster.added.includes(card.user));
+      contacts = addMembers(contacts, channel, cards, roster.hash);
+    }
+    if (before || isApplied(contacts, channel, roster)) before = roster;
   }
   return contacts;
 }
 
 /** Drop whoever the server no longer lists, or a roster has left out since their last addition. */
 function applyDepartures(contacts: Contacts, { channel, rosters, members }: Claim): Contacts {
-  const known = contacts.conversations[channel];
-  for (const user of Object.keys(known?.members ?? {})) {
-    const addedAt = rosters.findLastIndex(({ added, hash }) => added.includes(user) && known?.additions.includes(hash));
+  const enteredAt = rosters.findIndex((roster) => isApplied(contacts, channel, roster));
+  for (const user of Object.keys(contacts.conversations[channel]?.members ?? {})) {
+    const addedAt = rosters.findLastIndex((roster) => roster.added.includes(user) && isApplied(contacts, channel, roster));
     const leftAt = rosters.findLastIndex((roster) => !namesUser(roster, user));
     const isListed = members.some((member) => member.user === user);
-    if (!isListed || leftAt > addedAt) contacts = dropMember(contacts, channel, user);
+    if (!isListed || leftAt > Math.max(addedAt, enteredAt)) contacts = dropMember(contacts, channel, user);
   }
   return contacts;
 }
@@ -109,12 +115,14 @@ export function decide(before: Contacts, claim: Claim, me: Card): Review & { con
   contacts = applyDepartures(contacts, claim);
 
   const readers = [me];
+  const strangers: Question[] = [];
   for (const { user, card } of others) {
     questions.push(...questionCard(contacts, user, card));
     if (card?.user !== user) continue;
     const isStranger = channel in contacts.conversations && !isMember(contacts, channel, user);
-    if (isStranger) questions.push({ kind: "added", user, card });
+    if (isStranger) strangers.push({ kind: "added", user, card });
     readers.push(card);
   }
-  return { contacts, rosters, readers, questions };
+  // Cards come first, because a member's new key may have signed the addition.
+  return { contacts, rosters, readers, questions: questions.length ? questions : strangers };
 }

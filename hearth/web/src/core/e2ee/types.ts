@@ -19,7 +19,7 @@ export interface KnownConversation {
   start: Id;
   /** Counts each person's arrivals and departures, so an odd number means a member, and the higher number is newer. */
   members: Record<Id, number>;
-  /** The hashes of the rosters whose additions were applied. A replay must not apply them again. */
+  /** The hashes of the first trusted roster, and of those whose additions were applied. A replay must not apply them again. */
   additions: string[];
 }
 
