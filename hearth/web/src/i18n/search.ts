@@ -55,6 +55,12 @@ export const search = texts("search", {
     conversations: { one: "{count} conversation", other: "{count} conversations" },
     others: { one: "{count} other", other: "{count} others" },
   },
+  encrypted: {
+    leftOut: "Encrypted conversations aren't included. Open one to search it.",
+    reached: "Searched on this device, back to {date}.",
+    complete: "Searched on this device. No older messages match.",
+    older: "Search older messages",
+  },
   notEverywhere: "Can't search everywhere right now. Open a community or conversation and search there, or try again later.",
   clear: "Clear search",
   remove: "Remove filter {filter}",

@@ -6,10 +6,11 @@ import type { Channel, Id, Message, User } from "../../core/api/types.ts";
 import { channels, expectThreads, privateList } from "../../store/guilds/channels.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
 import { isAgeConfirmed } from "../../store/moderation/ageConfirmation.ts";
-import { type Search, search, setSearch } from "../../store/messages/search.ts";
+import { isOnDevice, type Search, search, setSearch } from "../../store/messages/search.ts";
 import { isBlocked } from "../../store/users/relationships.ts";
 import { learn } from "../../store/users/users.ts";
 import { search as words } from "../../i18n/search.ts";
+import { searchOlder } from "./deviceSearch.ts";
 
 interface Found {
   messages: Message[][];
@@ -124,14 +125,35 @@ function showPage(reply: Found, page: number): void {
   });
 }
 
+/** Search an encrypted conversation from where its search has paused. */
+export async function continueOnDevice(): Promise<void> {
+  last += 1;
+  const run = last;
+  const isCurrent = () => run === last && search.scan === "running";
+  setSearch({ phase: "there", scan: "running", fault: "" });
+  try {
+    await searchOlder(search.scope as Id, isCurrent);
+  } catch (error) {
+    if (isCurrent()) setSearch({ scan: "paused", fault: reasonOf(error) });
+  }
+}
+
+export function pauseOnDevice(): void {
+  if (search.scan === "running") setSearch({ scan: "paused" });
+}
+
 /** Search for the current words and filters, changed by `change`. Without an index, it tries again by itself. */
 export async function find(change: Partial<Pick<Search, "text" | "filters" | "sort" | "page">> = {}, { quiet = false } = {}): Promise<void> {
   last += 1;
   const run = last;
-  setSearch({ page: 0, isStale: false, ...change });
+  setSearch({ page: 0, isStale: false, scan: undefined, oldestId: undefined, ...change });
   const { scope, everywhere, text, filters, page } = search;
   if (!page) setSearch({ cursors: [] });
   if (!(scope || everywhere) || !asksAnything(text, filters)) return setSearch({ phase: "idle", messages: [], titles: [], total: 0 });
+  if (isOnDevice()) {
+    setSearch({ page: 0, messages: [], titles: [], total: 0, elsewhere: false, unavailable: [], unindexed: [], isBehind: false });
+    return continueOnDevice();
+  }
   if (!quiet) setSearch({ phase: "looking" });
   // A change of the scope or the account resets the search, which is then idle.
   const isCurrent = () => run === last && search.phase !== "idle";

@@ -8,6 +8,7 @@ import { isAgeConfirmed } from "../../store/moderation/ageConfirmation.ts";
 import { nicknameOf } from "../../store/users/relationships.ts";
 import { myId } from "../../store/users/session.ts";
 import { learn } from "../../store/users/users.ts";
+import { isEncrypted } from "../../store/e2ee/keys.ts";
 
 export interface FoundUsers {
   /** The nickname comes along, because a large guild's members aren't loaded. */
@@ -19,6 +20,8 @@ const MAX_QUERY_LENGTH = 100;
 
 /** Return the users whose names contain a text, in a channel's guild or DM, or everywhere. Never fails. */
 export async function lookUpUsers(kind: Kind, typed: string, channel: Channel | undefined): Promise<FoundUsers> {
+  if (channel && isEncrypted(channel.id))
+    return { users: [myId(), ...dmRecipients(channel)].map((id) => ({ id })), isComplete: true };
   const guildId = channel?.guild_id;
   const query = {
     query: Array.from(typed.replace(/^@/, "")).slice(0, MAX_QUERY_LENGTH).join(""),

@@ -128,3 +128,16 @@ export function marker(query: string): (text: string) => [piece: string, hit: bo
     return pieces;
   };
 }
+
+/** Return a test of whether a text has all words and quoted phrases of a query. */
+export function matcher(query: string): (text: string) => boolean {
+  const wordsOf = (text: string) => text.match(WORD) ?? [];
+  const spaced = (text: string) => ` ${wordsOf(fold(text)).join(" ")} `;
+  const words = wordsOf(query);
+  // Emoji and signs are no words.
+  if (!words.length) return (text) => text.includes(query.trim());
+  const isUnfinished = (index: number) => index === words.length - 1 && !/["\s]$/.test(query);
+  const markers = words.map((word, index) => marker(isUnfinished(index) ? word : `${word} `));
+  const phrases = (query.match(/"[^"]*"/g) ?? []).filter((phrase) => !RUN.test(phrase) && wordsOf(phrase).length > 1).map(spaced);
+  return (text) => markers.every((mark) => mark(text).some(([, hit]) => hit)) && phrases.every((phrase) => spaced(text).includes(phrase));
+}

@@ -3,6 +3,9 @@ import { createStore, reconcile } from "solid-js/store";
 import type { Filter, Sort } from "../../core/messages/search.ts";
 import type { Channel, Id, Message } from "../../core/api/types.ts";
 import type { Reducers } from "../events.ts";
+import { isEncrypted } from "../e2ee/keys.ts";
+import { channels } from "../guilds/channels.ts";
+import { guilds } from "../guilds/guilds.ts";
 
 export interface Search {
   /** The guild or private channel that is searched, unless the search is `everywhere`. */
@@ -35,6 +38,9 @@ export interface Search {
   elsewhere?: boolean;
   /** Whether the results are from an earlier session, so that events about them may have been missed. */
   isStale?: boolean;
+  /** The state of a search on the device, and the oldest message that it has read. */
+  scan?: "running" | "paused" | "complete";
+  oldestId?: Id;
 }
 
 const EMPTY: Search = {
@@ -49,6 +55,12 @@ let owner: Id | null = null;
 /** Start a new search in a guild or private channel. */
 export function searchIn(scope: Id | null): void {
   setSearch(reconcile({ ...EMPTY, scope }));
+}
+
+/** Return whether the search's words must stay on the device. A conversation that isn't loaded may be encrypted too. */
+export function isOnDevice(): boolean {
+  const { scope, everywhere } = search;
+  return !everywhere && scope !== null && (isEncrypted(scope) || !(guilds[scope] || channels[scope]));
 }
 
 const without = (gone: (message: Message) => boolean) =>

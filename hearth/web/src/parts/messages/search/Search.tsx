@@ -1,12 +1,12 @@
 // The search panel: matching titles, then messages by channel, one page at a time.
 import { createEffect, createMemo, createSignal, For, type JSX, Match, on, onCleanup, Show, Switch } from "solid-js";
-import { find } from "../../../actions/messages/search.ts";
+import { find, pauseOnDevice } from "../../../actions/messages/search.ts";
 import { asksAnything, marker, MOST, PAGE, type Sort } from "../../../core/messages/search.ts";
 import { type Channel, type Message } from "../../../core/api/types.ts";
 import { common } from "../../../i18n/common.ts";
 import { search as words } from "../../../i18n/search.ts";
 import { channels } from "../../../store/guilds/channels.ts";
-import { search, searchIn, setSearch } from "../../../store/messages/search.ts";
+import { isOnDevice, search, searchIn, setSearch } from "../../../store/messages/search.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { Choice } from "../../../ui/Field.tsx";
 import { MessageCard, Nothing, Panel } from "../../shell/Panel.tsx";
@@ -19,6 +19,8 @@ import { SearchBox, type SearchField } from "./SearchBox.tsx";
 import { Titles } from "./Titles.tsx";
 import styles from "./Search.module.css";
 import { keepSearchInHistory } from "./history.ts";
+import { isEncrypted } from "../../../store/e2ee/keys.ts";
+import { Coverage } from "./Coverage.tsx";
 
 const SORTS: [Sort, string][] = [["newest", words.sort.newest], ["oldest", words.sort.oldest], ["relevance", words.sort.relevance]];
 
@@ -29,13 +31,18 @@ export default function Search(props: { channel?: Channel }): JSX.Element {
     if (search.scope !== scope() && !(search.everywhere && search.phase !== "idle")) searchIn(scope());
     setSearch({ scope: scope(), everywhere: search.everywhere || !scope() });
   };
+  // Words that are typed in an encrypted conversation must not go to the server because of an earlier search.
+  if (search.everywhere && isEncrypted(scope() ?? "")) searchIn(scope());
   follow();
+  onCleanup(pauseOnDevice);
   keepSearchInHistory();
   createEffect(on(scope, follow, { defer: true }));
   const within = () => (search.everywhere ? undefined : props.channel);
   const scopes = (): [string, string][] => [["here", props.channel?.guild_id ? words.scope.guild : words.scope.dm], ["all", words.scope.all]];
   let field: SearchField | undefined;
   const widen = (everywhere: boolean) => {
+    // The server would get the words that were meant for this device.
+    if (isOnDevice()) field?.clear();
     setSearch({ everywhere });
     field?.submit(search.filters.filter(({ kind, value }) => everywhere || kind !== "in" || channels[value]?.guild_id === scope()));
   };
@@ -75,7 +82,7 @@ export default function Search(props: { channel?: Channel }): JSX.Element {
     else go(to);
     event.preventDefault();
   };
-  const pages = () => Math.max(Math.ceil(search.total / PAGE), search.page + 1);
+  const pages = () => search.scan ? 1 : Math.max(Math.ceil(search.total / PAGE), search.page + 1);
   const hasTitles = () => Boolean(search.titles?.length);
   const turn = (page: number) =>
     void find({ page }).then(() => {
@@ -85,7 +92,7 @@ export default function Search(props: { channel?: Channel }): JSX.Element {
       go(0);
     });
   const told = () => {
-    if (search.phase === "looking") return words.searching;
+    if (search.phase === "looking" || search.scan === "running") return words.searching;
     if (search.phase !== "there") return "";
     if (search.total === 0) return search.titles?.length ? words.foundTitles({ count: search.titles.length }) : words.none;
     return search.total >= MOST ? words.foundOver({ count: MOST }) : words.found({ count: search.total });
@@ -107,7 +114,9 @@ export default function Search(props: { channel?: Channel }): JSX.Element {
         </Show>
         <FilterChips kinds={kindsFor(within())} onPick={(kind) => field?.begin(kind)} />
         <div class={styles.bar} hidden={!asksAnything(search.text, search.filters)}>
-          <Choice plain label={words.sort.label} value={search.sort} options={SORTS} onChange={(sort) => void find({ sort })} />
+          <Show when={!isOnDevice()}>
+            <Choice plain label={words.sort.label} value={search.sort} options={SORTS} onChange={(sort) => void find({ sort })} />
+          </Show>
           <p class="soft small" role="status">
             {told()}
           </p>
@@ -133,7 +142,7 @@ export default function Search(props: { channel?: Channel }): JSX.Element {
                 <Button kind="primary" onClick={() => widen(true)}>{words.searchEverywhere}</Button>
               </div>
             </Match>
-            <Match when={search.phase === "there" && !search.messages.length && !hasTitles()}>
+            <Match when={search.phase === "there" && !search.messages.length && !hasTitles() && (search.scan ?? "complete") === "complete"}>
               <Nothing icon="search">{words.noResults}</Nothing>
             </Match>
             <Match when={search.messages.length || hasTitles()}>
@@ -174,6 +183,7 @@ export default function Search(props: { channel?: Channel }): JSX.Element {
               </For>
             </Match>
           </Switch>
+          <Coverage />
           <Show when={pages() > 1}>
             <nav class={styles.pages} aria-label={words.pages}>
               <Button data-repeats disabled={search.page === 0} onClick={() => turn(search.page - 1)}>

@@ -25,6 +25,7 @@ export interface SearchField {
   begin(kind: Kind): void;
   /** Search for the typed text with these filters. */
   submit(filters: Filter[]): void;
+  clear(): void;
 }
 
 /** Without a channel, it searches everywhere. `onDown` moves the focus to the results. */
@@ -113,7 +114,13 @@ export function SearchBox(props: { channel?: Channel; ref: (field: SearchField) 
     setOpen(false);
     setText(settled());
   });
+  const clear = () => {
+    setText("");
+    run([]);
+    input.focus();
+  };
   props.ref({
+    clear,
     begin(kind) {
       input.focus();
       write(`${settled().trimEnd()} ${filterPrefix(kind)}`.trimStart());
@@ -184,16 +191,7 @@ export function SearchBox(props: { channel?: Channel; ref: (field: SearchField) 
           onBlur={() => setOpen(false)}
         />
         <Show when={text() || search.filters.length}>
-          <button
-            type="button"
-            class={styles.clear}
-            aria-label={words.clear}
-            onClick={() => {
-              setText("");
-              run([]);
-              input.focus();
-            }}
-          >
+          <button type="button" class={styles.clear} aria-label={words.clear} onClick={clear}>
             <Icon name="close" size={16} />
           </button>
         </Show>

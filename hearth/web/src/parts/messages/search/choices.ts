@@ -26,6 +26,7 @@ import { guilds, nameIn, rolesOf } from "../../../store/guilds/guilds.ts";
 import { myId } from "../../../store/users/session.ts";
 import { userName, users } from "../../../store/users/users.ts";
 import { messages as messageTexts } from "../../../i18n/messages.ts";
+import { isEncrypted } from "../../../store/e2ee/keys.ts";
 
 export interface Choice {
   label: string;
@@ -221,7 +222,7 @@ function values(kind: Kind, typed: string, channel: Channel | undefined, found?:
     }
     case "in": {
       if (channel && !guildId) return [];
-      const all = Object.values(channels).filter((one) => (!channel || one.guild_id === guildId) && (isWritten(one) || isForum(one)) && isSuggestible(one) && hasMessageAccess(one) && may(one, "READ_MESSAGE_HISTORY"));
+      const all = Object.values(channels).filter((one) => (!channel || one.guild_id === guildId) && (isWritten(one) || isForum(one)) && isSuggestible(one) && !isEncrypted(one.id) && hasMessageAccess(one) && may(one, "READ_MESSAGE_HISTORY"));
       const parent = (one: Channel) => (one.parent_id && channels[one.parent_id] ? channelName(channels[one.parent_id] as Channel) : "");
       return bestMatches(all, typed.replace(/^#/, ""), (one) => [channelName(one)], (one) => -Number(isVoice(one))).map((one) => made(one.id, labelOf(one), channel ? parent(one) : (guilds[one.guild_id ?? ""]?.name ?? "")));
     }
