@@ -10,6 +10,7 @@ import { channels } from "../../store/guilds/channels.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
 import { ownOrigins } from "../../store/shell/origins.ts";
 import { isGuestPage } from "../../core/shell/storage.ts";
+import { isPlain } from "../../store/e2ee/keys.ts";
 
 const Cards = lazy(() => import("./Cards.tsx"));
 const Embeds = lazy(async () => ({ default: (await import("./embeds/Embeds.tsx")).Embeds }));
@@ -20,7 +21,7 @@ const CARD_PX = 72;
 export function Linked(props: { message: Message; guildId?: string }): JSX.Element {
   createEffect(() => watchSharedUrls(props.message));
   const links = createMemo(() => {
-    if (props.message.flags & MessageFlag.SUPPRESS_EMBEDS || isGuestPage) return [];
+    if (props.message.flags & MessageFlag.SUPPRESS_EMBEDS || isGuestPage || !isPlain(props.message)) return [];
     return linkedHere(props.message.content, ownOrigins(), (url) => localTarget(url)?.path).filter((to) => {
       if ("invite" in to) return true;
       const channel = channels[to.channel ?? ""];

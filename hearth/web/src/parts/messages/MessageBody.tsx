@@ -36,6 +36,7 @@ import { directProvider } from "../../store/messages/gifs/consent.ts";
 import { myId } from "../../store/users/session.ts";
 import { OnlyYou, Thinking } from "../bots/answers/Marks.tsx";
 import { Forwarded } from "./copies/Forwarded.tsx";
+import { isPlain } from "../../store/e2ee/keys.ts";
 
 const SOURCE_MESSAGE_DELETED = 1 << 3;
 
@@ -183,6 +184,7 @@ function Text(props: Place): JSX.Element {
           class={styles.text}
           text={text()}
           guildId={guildId()}
+          isPlain={isPlain(props.message)}
           linksIssues={!isCopy(props.message)}
           onTask={actionsOf(props.message, props.channel).edit && onTask}
         />

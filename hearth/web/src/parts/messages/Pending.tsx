@@ -22,6 +22,7 @@ import { plainText } from "./markup/plainText.ts";
 import { memberRoleIcon } from "../guilds/roles/RoleIcon.tsx";
 import { pendingFileName, PendingFiles, pendingFiles } from "./PendingFiles.tsx";
 import { Stickers } from "./media/Stickers.tsx";
+import { isEncrypted } from "../../store/e2ee/keys.ts";
 
 /** Most messages arrive sooner, and a label would only flicker. */
 const LABEL_DELAY_MS = 2000;
@@ -82,7 +83,7 @@ export function Pending(props: {
           </div>
           <div class={styles.body}>
             <Show when={one().content}>
-              <Markdown class={styles.text} text={one().content} guildId={guildId()} linksIssues />
+              <Markdown class={styles.text} text={one().content} guildId={guildId()} isPlain={!isEncrypted(one().channel_id)} linksIssues />
             </Show>
             <PendingFiles message={now() ?? one()} />
             <Stickers list={one().stickers} />

@@ -30,6 +30,7 @@ import styles from "./Panel.module.css";
 import { narrow, touch } from "../../ui/media.ts";
 import { focusConversation } from "./keyboard/focus.ts";
 import { speakerName } from "../../store/messages/speakers.ts";
+import { isPlain } from "../../store/e2ee/keys.ts";
 
 function close(): void {
   setPanel("none");
@@ -153,7 +154,7 @@ export function MessageCard(
       </p>
       <Show when={!isGated() && !isHidden()} fallback={placeholder()}>
         <Show when={textOf(shown()) || !(shown().attachments.length || shown().embeds.length || shown().sticker_items?.length)}>
-          <Markdown text={summaryOf(own.message)} guildId={guildId()} marker={own.marker} linksIssues={!isCopy(own.message)} />
+          <Markdown text={summaryOf(own.message)} guildId={guildId()} isPlain={isPlain(own.message)} marker={own.marker} linksIssues={!isCopy(own.message)} />
         </Show>
         <Stickers list={shown().sticker_items} size={96} />
         <MessageContext.Provider value={() => own.message}>

@@ -75,7 +75,7 @@ export default function Profile(props: { shown: Shown }): JSX.Element {
         <Show when={timeoutEnd(guildId, id)}>
           {(end) => <p class={styles.warning}>{text.timedOut({ date: full(end()) })}</p>}
         </Show>
-        <Show when={inGuild()?.bio || main()?.bio}>{(bio) => <Markdown text={bio()} guildId={guildId} />}</Show>
+        <Show when={inGuild()?.bio || main()?.bio}>{(bio) => <Markdown isPlain text={bio()} guildId={guildId} />}</Show>
         <ProfileVoice id={id} guildId={guildId} />
         <ProfileActivities id={id} />
         <Show when={!isOwn && loaded(reply)}>{(profile) => <ProfileMutuals profile={profile()} />}</Show>

@@ -1,7 +1,7 @@
 // This device's DM key and contacts, and which conversations are encrypted. No cryptography loads with this file.
 import { createSignal } from "solid-js";
 import { createStore, reconcile } from "solid-js/store";
-import type { Id } from "../../core/api/types.ts";
+import type { Id, Message } from "../../core/api/types.ts";
 import { dropMember, NO_KEYS } from "../../core/e2ee/contacts.ts";
 import type { KeyState, KeyStatus, KeyStore, Review } from "../../core/e2ee/types.ts";
 import type { Reducers } from "../events.ts";
@@ -55,6 +55,9 @@ export function noteReview(channelId: Id, review: Review): void {
 export function isEncrypted(channelId: Id): boolean {
   return Boolean(channels[channelId]?.roster) || channelId in keyState().contacts.conversations;
 }
+
+/** Return whether the server can read a message. Only then may its text cause a request, such as for a link's card. */
+export const isPlain = (message: Message): boolean => !message.sealed && !isEncrypted(message.channel_id);
 
 export const reducers: Reducers = {
   CHANNEL_RECIPIENT_REMOVE(d: { channel_id: Id; user: { id: Id } }) {

@@ -33,13 +33,13 @@ async function lookUp(link: DiscordLink): Promise<void> {
 }
 
 /** Return a link's target if it exists on this server, and update the caller once that is known. */
-export function localTarget(url: string): DiscordLink | undefined {
+export function localTarget(url: string, { mayLookUp = true } = {}): DiscordLink | undefined {
   const link = parseDiscordLink(url);
   if (!link) return undefined;
   const user = link.kind === "user" || link.kind === "application" ? users[link.id] : undefined;
   if (user) return link.kind === "user" || user.bot ? link : undefined;
   if (found[keyOf(link)]) return link;
-  if (session.connection === "ready" && !requested.has(keyOf(link))) {
+  if (mayLookUp && session.connection === "ready" && !requested.has(keyOf(link))) {
     requested.add(keyOf(link));
     queue = queue.then(() => lookUp(link));
   }
@@ -47,11 +47,11 @@ export function localTarget(url: string): DiscordLink | undefined {
 }
 
 /** Follow the path of a link to an event or a place on this server. It is undefined for all other links. */
-export function createPathHere(url: Accessor<string>): Accessor<string | undefined> {
+export function createPathHere(url: Accessor<string>, mayLookUp: Accessor<boolean>): Accessor<string | undefined> {
   const place = createMemo(() => linkedPlace(url()));
   const isOwn = () => ownOrigins().includes(new URL(url()).origin);
   // Closed threads and posts aren't loaded, so only the server can tell them from those that never came here.
-  meetThread(() => (guilds[place()?.guild ?? ""] && !isOwn() ? place()?.channel : null));
+  meetThread(() => (mayLookUp() && guilds[place()?.guild ?? ""] && !isOwn() ? place()?.channel : null));
   return () => {
     const event = /^https?:\/\/[^/]+(\/events\/(\d+)\/\d+)/.exec(url());
     if (event) return guilds[event[2] ?? ""] && event[1];

@@ -89,7 +89,7 @@ function shown(any: Accessor<Kind.Component>, place: { message: Message }): JSX.
         </div>
       );
     case 10:
-      return <Markdown text={as<Kind.Text>().content} guildId={channels[place.message.channel_id]?.guild_id} />;
+      return <Markdown isPlain text={as<Kind.Text>().content} guildId={channels[place.message.channel_id]?.guild_id} />;
     case 11:
       return <Thumbnail item={as<Kind.Thumbnail>()} />;
     case 12:

@@ -90,13 +90,13 @@ function Card(props: { embed: Embed; guildId?: string }): JSX.Element {
         <Show when={embed.title}>
           {(title) => (
             <p class={styles.title} dir="auto">
-              <Linked url={embed.url}>{fromPage ? title() : <Markdown form="inline" linked={Boolean(embed.url)} text={title()} guildId={props.guildId} />}</Linked>
+              <Linked url={embed.url}>{fromPage ? title() : <Markdown isPlain form="inline" linked={Boolean(embed.url)} text={title()} guildId={props.guildId} />}</Linked>
             </p>
           )}
         </Show>
         <Show when={embed.description}>
           {(text) => (
-            <Show when={fromPage} fallback={<Markdown text={text()} guildId={props.guildId} />}>
+            <Show when={fromPage} fallback={<Markdown isPlain text={text()} guildId={props.guildId} />}>
               <p class={styles.page} dir="auto">
                 {text()}
               </p>
@@ -109,10 +109,10 @@ function Card(props: { embed: Embed; guildId?: string }): JSX.Element {
               {(field) => (
                 <div classList={{ [styles.wide as string]: !field.inline }}>
                   <dt dir="auto">
-                    <Markdown form="inline" text={field.name} guildId={props.guildId} />
+                    <Markdown isPlain form="inline" text={field.name} guildId={props.guildId} />
                   </dt>
                   <dd>
-                    <Markdown text={field.value} guildId={props.guildId} />
+                    <Markdown isPlain text={field.value} guildId={props.guildId} />
                   </dd>
                 </div>
               )}

@@ -24,6 +24,7 @@ import { ListEnd } from "./ListEnd.tsx";
 import { createMediaList } from "./mediaList.ts";
 import { fileItems, type Item, linkItems } from "./rowItems.ts";
 import { byline } from "../../../store/messages/speakers.ts";
+import { isPlain } from "../../../store/e2ee/keys.ts";
 
 export function FileRows(props: { place: MediaPlace }): JSX.Element {
   return (
@@ -38,7 +39,7 @@ export function LinkRows(props: { place: MediaPlace }): JSX.Element {
     <Rows place={props.place} has="link" itemsOf={linkItems} icon="link" label={text.tabs.links} nothing={text.noLinks}>
       {(item, note) => (
         <div class={card.file} data-file>
-          <Link class={card.open} url={item().url} bare={item().isBare}>
+          <Link class={card.open} url={item().url} bare={item().isBare} mayLookUp={isPlain(item().message)}>
             <span class={card.kind}>
               <Icon name="link" size={22} />
             </span>

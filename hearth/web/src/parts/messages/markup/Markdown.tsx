@@ -28,12 +28,18 @@ import { followInternalLink, leaveDialog } from "./leaveDialog.ts";
 import { Mention } from "./Mention.tsx";
 import { nameOf, previewSource } from "./plainText.ts";
 import { TaskBox } from "./TaskBox.tsx";
+import { isPlain } from "../../../store/e2ee/keys.ts";
 
 /** Cuts a text into pieces, each with whether it is a search result. */
 export type Marker = (text: string) => [piece: string, hit: boolean][];
 
 interface How {
   guildId?: string;
+  /**
+   * Whether the server has this text, as it has all of a community's. Any other text may be from an encrypted
+   * conversation, so it causes no request, except for the images of custom emoji.
+   */
+  isPlain?: boolean;
   /** Finds search results, which are highlighted. */
   marker?: Marker;
   /**
@@ -89,7 +95,7 @@ export function EmojiText(props: { text: string | null | undefined }): JSX.Eleme
 /** A message in one line, as above a reply. */
 export function MessagePreview(props: { message: Message; guildId?: string }): JSX.Element {
   const text = () => (isBlocked(props.message.author.id) ? words.blocked : previewSource(props.message));
-  return <Markdown form="preview" text={text()} guildId={props.guildId} />;
+  return <Markdown form="preview" text={text()} guildId={props.guildId} isPlain={isPlain(props.message)} />;
 }
 
 /** Return the elements of some nodes. Nodes never change: another text has other nodes. */
@@ -171,7 +177,8 @@ function one(node: Node, how: How): JSX.Element {
       );
     case "codeblock": {
       const code = () => (
-        <CodeBlock language={node.language} text={node.text}>
+        // Each language's grammar is a download of its own.
+        <CodeBlock language={mayLookUp(how) ? node.language : ""} text={node.text}>
           {how.marker && marked(node.text, how.marker)}
         </CodeBlock>
       );
@@ -192,10 +199,11 @@ function one(node: Node, how: How): JSX.Element {
         </time>
       );
     default:
-      return <Mention node={node} guildId={how.guildId} passive={isPassive(how)} />;
+      return <Mention node={node} guildId={how.guildId} passive={isPassive(how)} mayLookUp={mayLookUp(how)} />;
   }
 }
 
+const mayLookUp = (how: How) => how.isPlain ?? Boolean(how.guildId);
 const isPassive = (how: How) => how.linked || how.form === "preview";
 
 function issue(text: string, how: How): JSX.Element {
@@ -215,7 +223,7 @@ function link(node: LinkNode, how: How): JSX.Element {
     isPassive(how) ? (
       <bdi class={styles.link}>{content}</bdi>
     ) : (
-      <Link url={node.url} bare={kind === "bare"} external={how.external}>
+      <Link url={node.url} bare={kind === "bare"} external={how.external} mayLookUp={mayLookUp(how)}>
         {content}
       </Link>
     );
@@ -260,12 +268,15 @@ export function Link(props: {
   url: string;
   bare?: boolean;
   external?: boolean;
+  /** If false, the server must not learn the URL before a click. */
+  mayLookUp?: boolean;
   class?: string;
   children: JSX.Element;
 }): JSX.Element {
-  const target = createMemo(() => localTarget(props.url));
-  const href = createMemo(() => target()?.path ?? withPageOrigin(currentUrl(props.url)));
-  const pathHere = createPathHere(() => (props.external ? "" : props.url));
+  const mayAsk = () => props.mayLookUp ?? true;
+  const target = createMemo(() => localTarget(props.url, { mayLookUp: mayAsk() }));
+  const href = createMemo(() => target()?.path ?? withPageOrigin(mayAsk() ? currentUrl(props.url) : props.url));
+  const pathHere = createPathHere(() => (props.external ? "" : props.url), mayAsk);
   const openProfile = ({ currentTarget }: { currentTarget: Element }) => {
     showProfile(target()?.id ?? "", undefined, currentTarget);
     leaveDialog(currentTarget);

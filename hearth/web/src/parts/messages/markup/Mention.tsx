@@ -30,10 +30,10 @@ function roleColor(node: Node, guildId: Id | undefined): string | undefined {
   return color ? hexColor(color) : undefined;
 }
 
-export function Mention(props: { node: Node; guildId?: Id; passive?: boolean }): JSX.Element {
-  const { node, passive } = props;
-  if (node.type === "channel") meetThread(() => node.id);
-  if (node.type === "user") loadMentionedMember(props.guildId, node.id);
+export function Mention(props: { node: Node; guildId?: Id; passive?: boolean; mayLookUp: boolean }): JSX.Element {
+  const { node, passive, mayLookUp } = props;
+  if (mayLookUp && node.type === "channel") meetThread(() => node.id);
+  if (mayLookUp && node.type === "user") loadMentionedMember(props.guildId, node.id);
   // Isolated, a name neither reorders the text around it nor decides its direction.
   const name = () => {
     const channel = node.type === "channel" && channels[node.id];

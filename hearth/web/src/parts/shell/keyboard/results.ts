@@ -12,6 +12,7 @@ import type { Command } from "./commands.ts";
 import { type Destination, isClearMatch, parseQuery, rankDestinations, WORD_MATCH } from "./destinations.ts";
 import { inMainWindow, lastPath, openPath } from "./navigation.ts";
 import { findSettings } from "./settingResults.ts";
+import { isEncrypted } from "../../../store/e2ee/keys.ts";
 
 export type Result = Destination | Command;
 
@@ -55,12 +56,12 @@ function rankCommands(commands: Command[], query: string, index: SettingsIndex):
   return [...named, ...settings].filter(({ id }, at, all) => all.findIndex((other) => other.id === id) === at);
 }
 
-function messagesCommand(query: string): Command {
+function messagesCommand(query: string, current: Channel | undefined): Command {
   const name = query ? text.messages({ query }) : keys.names.search;
   const run = () => {
     if (!inMainWindow()) openPath(lastPath());
-    // A filter such as `in:general` names something in the open community.
-    searchMessages(query, { everywhere: !hasFilter(query) });
+    // A filter such as `in:general` names something in the open community. The words for an encrypted conversation stay here.
+    searchMessages(query, { everywhere: !hasFilter(query) && !isEncrypted(current?.id ?? "") });
   };
   return { id: MESSAGES_ID, name, aliases: [], note: "", icon: "search", run };
 }
@@ -81,7 +82,7 @@ export function rankResults(
 ): Result[] {
   const typed = query.trim();
   const ranked = rankDestinations(destinations, typed, current);
-  const search = messagesCommand(typed);
+  const search = messagesCommand(typed, current);
   if (hasFilter(typed)) return [search, ...ranked.filter((destination) => isClearMatch(destination, typed))];
   const places = Object.groupBy(ranked, (one) => (isClearMatch(one, typed) ? "clear" : "vague"));
   const actions = Object.groupBy(rankCommands(commands, typed, index), (one) => (one.isVague ? "vague" : "clear"));

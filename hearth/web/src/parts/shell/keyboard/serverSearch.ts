@@ -11,6 +11,8 @@ import { listen } from "../../../store/index.ts";
 import { seemsConnected } from "../../../store/users/session.ts";
 import { parseQuery } from "./destinations.ts";
 import { hasFilter } from "./results.ts";
+import { isEncrypted } from "../../../store/e2ee/keys.ts";
+import { place } from "../../../store/shell/place.ts";
 
 const MAX_REQUESTS_PER_WORD = 5;
 const PAUSE_MS = 300;
@@ -59,7 +61,8 @@ export function createServerSearch(query: Accessor<string>): ServerSearch {
 
   /** Return the requests that a query needs. Each returns whether all communities have answered. */
   function plan(asked: string): ((asked: string) => Promise<boolean>)[] {
-    if (!isSearchable(asked)) return [];
+    // The user may be looking for something that was said in the open conversation.
+    if (!isSearchable(asked) || isEncrypted(place().channel ?? "")) return [];
     const { prefix, name } = parseQuery(asked);
     const needsMembers = hasUnloadedMembers() && !(exhaustedName && name.startsWith(exhaustedName));
     const requests = [];
