@@ -70,7 +70,7 @@ CSP = "; ".join(
         "base-uri 'none'",
         "frame-ancestors 'none'",
         "require-trusted-types-for 'script'",
-        "trusted-types solid hearth-url hearth-highlight hearth-dave hearth-gate",
+        "trusted-types solid hearth-url hearth-highlight hearth-dave hearth-gate hearth-e2ee",
     )
 )
 """Allow only the client's own origin and two video players, and block HTML injection."""

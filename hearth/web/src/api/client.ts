@@ -4,6 +4,7 @@ import { deviceId } from "../core/shell/device.ts";
 import { urgentCredentials } from "../core/api/pools.ts";
 import { Refusal } from "../core/api/refusal.ts";
 import { fieldWords, wordsOf } from "../core/api/refusals.ts";
+import type { Original } from "../core/e2ee/requests.ts";
 import { sampleClock } from "../core/time/serverClock.ts";
 import { chosenLanguage } from "../i18n/index.ts";
 import { media } from "../i18n/media.ts";
@@ -11,7 +12,6 @@ import { refusals } from "../i18n/refusals.ts";
 import { abandonChange, changeHeader } from "./abandoned.ts";
 import { newKey, takesKey, withKey } from "./idempotency.ts";
 import { sendChange, sendRepeatable } from "./interruption.ts";
-import { ProxyRefusal } from "./proxy.ts";
 import { type Watch, watchedFetch } from "./watchedFetch.ts";
 import { isGuestPage } from "../core/shell/storage.ts";
 
@@ -76,8 +76,19 @@ export function whenChanging(tell: typeof changing): void {
   changing = tell;
 }
 
+type Filter = (method: string, path: string, options: Options, send: (options: Options) => Promise<unknown>) => Promise<unknown>;
+
+let filter: Filter = (_method, _path, options, send) => send(options);
+
+/** Pass every request through `next`, which may refuse it, or change its body and its response. */
+export function useFilter(next: Filter): void {
+  filter = next;
+}
+
 export interface Options {
   body?: unknown;
+  /** The scheduled message that the request changes. Its conversation may be encrypted. */
+  original?: Original;
   /** Each item of a list becomes a parameter of the same name. */
   query?: Record<string, string | number | boolean | null | undefined | string[]>;
   signal?: AbortSignal;
@@ -99,7 +110,7 @@ export interface Options {
   mustExist?: boolean;
   /** Whether the response may bring a new token. Other requests wait for that after a 401, so this one must not. */
   rotatesToken?: boolean;
-  /** Called before each attempt, which it can prevent by aborting `signal`. */
+  /** Called before each attempt, which it can prevent by aborting `signal` or throwing a `Refusal`. */
   beforeAttempt?: () => void;
   /** Receives the headers of a successful response. */
   onHeaders?: (headers: Headers) => void;
@@ -113,6 +124,10 @@ export async function request<T = unknown>(method: string, path: string, options
   if (!options.key && !options.isRepeatable && !options.keepalive && takesKey(method, path)) {
     return withKey([path, options.query, options.body, options.reason], (key, isResubmitted) => request<T>(method, path, { ...options, key, isResubmitted }));
   }
+  return filter(method, path, options, (filtered) => exchange(method, path, filtered)) as Promise<T>;
+}
+
+async function exchange<T>(method: string, path: string, options: Options): Promise<T> {
   const query = new URLSearchParams();
   for (const [key, value] of Object.entries(options.query ?? {})) {
     if (Array.isArray(value)) for (const each of value) query.append(key, each);
@@ -177,7 +192,7 @@ export async function request<T = unknown>(method: string, path: string, options
       if (reply.ok) sampleClock(Date.parse(reply.headers.get("date") ?? ""), performance.now() - sentAt + 1000);
       if (reply.status !== 204) data = await reply.json();
     } catch (error) {
-      if (options.signal?.aborted || error instanceof ProxyRefusal) throw error;
+      if (options.signal?.aborted || error instanceof Refusal) throw error;
       throw new Refusal(0, 0, refusals.silent);
     } finally {
       if (setsState && attempts > 0 && !isSettled) abandonChange(changeId);

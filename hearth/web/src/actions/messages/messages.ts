@@ -17,6 +17,7 @@ import { serverNow } from "../../core/time/serverClock.ts";
 import { cancelMark, queueMark } from "../notifications/readMarks.ts";
 import { seemsConnected, session, token } from "../../store/users/session.ts";
 import { learn } from "../../store/users/users.ts";
+import { openResponse } from "../e2ee/transport.ts";
 import { nameAllEmoji } from "./emojiNames.ts";
 import { afterCrowd, command, connection } from "../users/session.ts";
 import type { AttachmentRequest } from "../../core/api/schema.ts";
@@ -65,7 +66,7 @@ export function meetMembers(guildId: Id | undefined, userIds: Id[]): void {
  * Changes between that request and the start of the session sent no events, so the page counts as stale.
  */
 async function placeEarly(channelId: Id, id?: Id): Promise<boolean> {
-  const found = await takePage<Message[]>(token(), channelId);
+  const found = await openResponse(`/channels/${channelId}/messages`, await takePage<Message[]>(token(), channelId));
   if (!found || stretches[channelId] || (id && !found.some((message) => message.id === id))) return false;
   meet(channels[channelId]?.guild_id, found, (threads) => noteThreads(threads.filter(({ id }) => !channels[id])));
   place(channelId, found, "newest", { atStart: found.length < PAGE, atEnd: true }, true);

@@ -101,7 +101,7 @@ function allUploaded(channelId: Id, givenUp?: AbortSignal): Promise<Upload[] | n
 export async function reschedule(one: ScheduledMessage, change: { content?: string; atMs?: number; consent?: boolean }): Promise<void> {
   const content = change.content === undefined ? undefined : await nameAllEmoji(change.content, channels[one.channel_id]?.guild_id);
   const scheduled_at = change.atMs === undefined ? undefined : new Date(change.atMs).toISOString();
-  apply("SCHEDULED_MESSAGE_UPDATE", await request<ScheduledMessage>("PATCH", `${PATH}/${one.id}`, { body: { content, scheduled_at, archive_consent: Boolean(change.consent) } }));
+  apply("SCHEDULED_MESSAGE_UPDATE", await request<ScheduledMessage>("PATCH", `${PATH}/${one.id}`, { body: { content, scheduled_at, archive_consent: Boolean(change.consent) }, original: one }));
 }
 
 export async function unschedule(one: ScheduledMessage): Promise<void> {

@@ -5,9 +5,11 @@ import { ProxyRefusal } from "../../api/proxy.ts";
 import { Refusal } from "../../core/api/refusal.ts";
 import { createdMs, makeNonce, newer } from "../../core/api/snowflake.ts";
 import { type Id, type Message, MessageFlag } from "../../core/api/types.ts";
+import { Doubt } from "../../core/e2ee/types.ts";
 import { contentFields, parseMessage } from "../../core/messages/editor/shorthand.ts";
 import { lastServerTime, serverNow } from "../../core/time/serverClock.ts";
 import { composer } from "../../i18n/composer.ts";
+import { keyState, reviews } from "../../store/e2ee/keys.ts";
 import { bridgedChannel, channels } from "../../store/guilds/channels.ts";
 import { isBeingRead, isKeptUnread, lastRead } from "../../store/notifications/reads.ts";
 import { setReplyingTo } from "../../store/messages/targets.ts";
@@ -168,6 +170,15 @@ createRoot(() => {
   });
 });
 
+// A message whose readers were in doubt leaves once a review has no questions.
+createRoot(() => {
+  const isSettled = (one: Outgoing) => one.isDoubted && keyState().dmKey && reviews[one.channel_id]?.questions.length === 0;
+  createEffect(() => {
+    const settled = outbox.filter(isSettled);
+    untrack(() => settled.forEach(({ nonce }) => retry(nonce)));
+  });
+});
+
 function uploaded(nonce: string): void {
   const files = uploadsOf(nonce);
   const message = outbox.find((one) => one.nonce === nonce);
@@ -253,6 +264,10 @@ async function pump(channelId: Id): Promise<void> {
         wait = FIRST_WAIT_MS;
       } catch (error) {
         if (abort.signal.aborted) continue;
+        if (error instanceof Doubt) {
+          failed(next.nonce, error.message, true);
+          continue;
+        }
         if (!(error instanceof Refusal)) throw error;
         if (error.status === 401) return;
         if (error.code === OUTCOME_UNKNOWN) amend(next.nonce, { triedAt: null });

@@ -23,6 +23,7 @@ import { duringRotation, forgetReplaced, isRotating, noteReplaced, rotationsSett
 import { ALERT_MARKS, noteOwnChange } from "../../store/users/securityAlerts.ts";
 import * as store from "../../store/users/session.ts";
 import { VOICE_DEVICE } from "../../store/voice/voiceDevice.ts";
+import { dropHeldEvents, openEvent } from "../e2ee/transport.ts";
 import { flushMarks, reconcileMarks, resetMarks } from "../notifications/readMarks.ts";
 import { startRecounts } from "../notifications/recount.ts";
 import { flush } from "../messages/send.ts";
@@ -131,11 +132,11 @@ function start(token: string): void {
       if (name === "READY") sampleClock((d as { read_state?: { version: number } }).read_state?.version ?? NaN, MAX_READY_AGE_MS);
       if (resumed) sampleClock(resumed.now ?? resumed.server?.now ?? NaN, MAX_READY_AGE_MS);
       // In one step: files that come back must find the message that waits for them.
-      batch(() => {
+      openEvent(name, d, () => batch(() => {
         if (name === "READY") outbox.restore((d as { user: { id: string } }).user.id);
         apply(name, d);
         reconcileMarks(name, d);
-      });
+      }));
       if (name === "READY" || name === "RESUMED") flush();
       // Sessions survive a restart, which may have changed the config file.
       if (resumed?.server) apply("SERVER_CONFIG_UPDATE", resumed.server.config);
@@ -236,6 +237,7 @@ function end(reason: string): void {
   connection = null;
   linkIs("down");
   resetMarks(null);
+  dropHeldEvents();
   useToken(null);
   batch(() => {
     outbox.leave();

@@ -99,7 +99,7 @@ export function place(
     stale ||= (full.atEnd && (skipped.get(channelId) ?? 0) > since) || page.some(({ id }) => !messages[id] && !isGone(id, channelId) && (changed.get(id) ?? 0) > since);
     stale ||= (gaps.get(channelId) ?? 0) > since;
     // Events that arrived since the request are newer than the page.
-    put(page.filter(({ id }) => !messages[id] || (changed.get(id) ?? 0) <= since));
+    put(page.filter(({ id }) => messages[id]?.channel_id !== channelId || (changed.get(id) ?? 0) <= since));
     const ids = page.map((message) => message.id).filter((id) => !isGone(id, channelId));
     const was = stretches[channelId];
     if (!was || where === "around" || where === "newest") {
@@ -248,7 +248,7 @@ export const reducers: Reducers = {
     if (!stretch?.atEnd || isGone(d.id, d.channel_id)) return;
     // An own message arrives twice, as event and as reply. The second adds fields and undoes no event in between.
     const was = messages[d.id];
-    put([was ? { ...d, ...was } : d]);
+    put([was?.channel_id === d.channel_id ? { ...d, ...was } : d]);
     if (!stretch.ids.includes(d.id)) {
       if (stretch.stale || !isLive(d.channel_id)) setStretches(d.channel_id, "gapAfter", (id) => id ?? stretch.ids.at(-1) ?? "0");
       setStretches(d.channel_id, "ids", (ids) => sorted([...ids, d.id]));

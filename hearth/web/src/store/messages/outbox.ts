@@ -48,6 +48,8 @@ export interface Outgoing {
   bridged?: boolean;
   /** Why it was not sent. The person then sends it again or discards it. */
   failed?: string;
+  /** Whether it failed because its readers were in doubt. It's then sent again once they are settled. */
+  isDoubted?: boolean;
   /** Whether the person has been shown the failure. */
   isNoticed?: boolean;
   /** A time of the server before the first attempt. Null if the person has to decide whether to start over. */
@@ -180,11 +182,11 @@ export function filesReady(nonce: string, files: SentFile[]): void {
 }
 
 /** Note why a message was not sent; undefined puts it back into the queue. */
-export function failed(nonce: string, why: string | undefined): void {
+export function failed(nonce: string, why: string | undefined, isDoubted?: true): void {
   const at = outbox.findIndex((one) => one.nonce === nonce);
   if (at < 0) return;
   goesOn(nonce);
-  setOutbox(at, { failed: why, isNoticed: undefined });
+  setOutbox(at, { failed: why, isDoubted, isNoticed: undefined });
   save(nameOf(nonce), outbox[at]);
 }
 

@@ -2,6 +2,7 @@
 import { createStore, reconcile } from "solid-js/store";
 import { wordsOf } from "../../core/api/refusals.ts";
 import type { Attachment, Character, Id, StickerItem } from "../../core/api/types.ts";
+import type { Sealed } from "../../core/e2ee/types.ts";
 import { addStore } from "../index.ts";
 
 export interface ScheduledMessage {
@@ -16,6 +17,7 @@ export interface ScheduledMessage {
   attachments: Attachment[];
   sticker_items: StickerItem[];
   character?: Character;
+  sealed?: Sealed;
 }
 
 /** `list` is null until it was loaded. */
