@@ -1,7 +1,6 @@
 """Noticing an intruder and getting them out, as a member and as an operator."""
 
 import json
-import os
 import re
 from collections.abc import AsyncIterator, Callable
 from contextlib import aclosing
@@ -12,18 +11,16 @@ import pytest
 import pytest_asyncio
 from playwright.async_api import Browser, Locator, Page, expect
 
-from tests.support.e2e.accessibility import Inspector
 from tests.support.e2e.browser import WebUser, create_invite, give_authenticator, navigate, visitor
 from tests.support.e2e.calls import Speaker
 from tests.support.e2e.console import console, prove
 from tests.support.e2e.intruder import ADDRESS, Intruder, succeed
+from tests.support.e2e.screens import look
 from tests.support.fakes.push_service import PushService, serve_app
 from tests.support.harness import PASSWORD, Client, Server
 from tests.support.services.smtp import Mailbox, link_in, mailbox
 
 NEW_PASSWORD = "another horse"
-IMAGES = os.environ.get("HEARTH_PICTURES")
-"""A directory for images of each screen, to judge its look."""
 
 COUNT_LOGIN_PAGES = """() => {
   window.loginPages = 0;
@@ -61,21 +58,6 @@ async def server(
     yield running.start()
     assert running.stop() == 0
     assert "Traceback" not in running.log.read_text()
-
-
-async def look(page: Page, name: str, at: Locator | None = None) -> None:
-    """Check a screen on a phone, and then on a desktop."""
-    inspector = Inspector()
-    for width, height, scheme in (360, 740, "light"), (1280, 900, "dark"):
-        await page.set_viewport_size({"width": width, "height": height})
-        await page.emulate_media(color_scheme="dark" if scheme == "dark" else "light")
-        await (inspector.look if width == 360 else inspector.check_layout)(page, name)
-        for shade in ("light", "dark") if IMAGES else ():
-            await page.emulate_media(color_scheme=shade)
-            if at is not None:
-                await at.evaluate("(element) => element.scrollIntoView()")
-            await page.screenshot(path=f"{IMAGES}/{name}-{width}-{shade}.png")
-    assert inspector.faults == []
 
 
 def button(place: Page | Locator, name: str) -> Locator:

@@ -329,7 +329,7 @@ async def give_authenticator(page: Page) -> Callable[[], Awaitable[list[str]]]:
     session = await page.context.new_cdp_session(page)
     await session.send("WebAuthn.enable")
     has = dict.fromkeys(("hasResidentKey", "hasUserVerification", "isUserVerified"), True)
-    options = {"protocol": "ctap2", "transport": "internal", **has}
+    options = {"protocol": "ctap2", "transport": "internal", "hasPrf": True, **has}
     device = await session.send("WebAuthn.addVirtualAuthenticator", {"options": options})
 
     async def list_users() -> list[str]:

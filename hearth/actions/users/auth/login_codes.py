@@ -17,7 +17,6 @@ from msgspec.structs import replace
 from hearth.actions.users.auth import tickets
 from hearth.actions.users.auth.attempts import begin_attempt
 from hearth.actions.users.auth.login import reauthenticate
-from hearth.actions.users.auth.mfa import qr_code_uri
 from hearth.actions.users.auth.security_emails import LoginFacts, login_facts, new_device_steps
 from hearth.actions.users.auth.tokens import (
     format_token,
@@ -108,7 +107,7 @@ async def create_login_code(scope: HumanScope, body: LoginCodeCreate) -> LoginCo
     await runtime.write([row])
     # Browsers never send a fragment, so it reaches no log and no Referer header.
     url = f"{body.origin or runtime.settings.origin}/login/code#{normalize_typed_code(long)}"
-    return LoginCodeObject(code=short, url=url, qr_code=qr_code_uri(url), expires_in=CODE_TTL_S)
+    return LoginCodeObject(code=short, url=url, expires_in=CODE_TTL_S)
 
 
 @operation("GET", PATH, extension=True)

@@ -39,11 +39,10 @@ class LoginCodeCreate(Struct, kw_only=True):
 
 
 class LoginCodeObject(Struct, gc=False, kw_only=True):
-    """A short code to type, a link with a long one, and the link's QR code as a data URI."""
+    """A short code to type, and a link with a long one for a QR code."""
 
     code: str
     url: str
-    qr_code: str
     expires_in: int
 
 

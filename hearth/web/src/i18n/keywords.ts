@@ -7,7 +7,8 @@ export const keywords = texts("keywords", {
   user: {
     profile: "profile picture, photo, avatar, pfp, bio, nickname, colour, status, custom status",
     account: "close account, deactivate account, disable account, export my data, download my data, GDPR, handle, rename, email",
-    privacy: "DMs, strangers, block, unblock, blocked users, spam, friend requests, private messages",
+    privacy:
+      "DMs, strangers, block, unblock, blocked users, spam, friend requests, private messages, encryption, end-to-end, E2EE, safety code",
     security:
       "2FA, MFA, two-step verification, authenticator, OTP, TOTP, login, sign in, backup codes, reset password, forgot password, security key, fingerprint, Face ID, SSO, hacked, stolen, compromised",
     sessions:

@@ -5,6 +5,7 @@ export const loginCode = texts("loginCode", {
   page: {
     intro: "On a device where you're logged in, open the You tab or click your name, and choose “Add a device”.",
     code: "Login code",
+    typo: "This code has a typo. Compare it with the one on your other device.",
     ask: "Log in as {name}?",
     askIntro: "Continue only if this is your account. Its owner can read everything that you do in it.",
     waiting: "Enter this number on your other device",

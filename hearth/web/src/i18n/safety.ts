@@ -17,7 +17,7 @@ export const safety = texts("safety", {
   blocked: { title: "Blocked users", text: "To block someone, open their profile and choose Block.", show: "Show blocked users" },
   storage: {
     title: "Who can read your messages",
-    text: "Messages aren't end-to-end encrypted. This server's operators can access them, including direct messages.",
+    text: "This server's operators can access your messages, including direct messages, except in conversations that you've encrypted.",
   },
   report: {
     intro: "The server's operators see your name, this message and up to seven messages around it. The author isn't told.",

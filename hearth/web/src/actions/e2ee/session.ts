@@ -3,10 +3,12 @@ import { request } from "../../api/client.ts";
 import { ChannelType, type Id } from "../../core/api/types.ts";
 import { Account } from "../../core/e2ee/account.ts";
 import { Conversation } from "../../core/e2ee/conversation.ts";
+import { unlockTransfer } from "../../core/e2ee/transfer.ts";
 import type { Call, KeyStatus, Review } from "../../core/e2ee/types.ts";
 import { serverNow } from "../../core/time/serverClock.ts";
-import { keyStoreOf, noteReview, setKeyStatus } from "../../store/e2ee/keys.ts";
+import { KEY_TRANSFER, keyStoreOf, type KeyTransfer, noteReview, setKeyStatus } from "../../store/e2ee/keys.ts";
 import { channels } from "../../store/guilds/channels.ts";
+import { keep, read } from "../../store/shell/kept.ts";
 import { myId } from "../../store/users/session.ts";
 
 /** Each write names the state that it replaces, so a late or repeated one changes nothing. */
@@ -46,9 +48,29 @@ export function conversationOf(channel: Id): Conversation {
   return conversation;
 }
 
+/** Take the keys that came with a login code. */
+async function receiveTransfer(owner: Account): Promise<void> {
+  const transfer = read<KeyTransfer | null>(KEY_TRANSFER, null);
+  if (transfer?.user !== owner.user) return;
+  const state = await unlockTransfer(transfer.data, transfer.passphrase);
+  if (state) owner.merge(state);
+  keep(KEY_TRANSFER, null);
+}
+
+let startedSyncs = 0;
+let shownSync = 0;
+
 export async function syncKeys(): Promise<KeyStatus> {
-  const status = await myAccount().sync();
-  setKeyStatus(status);
+  const owner = myAccount();
+  await receiveTransfer(owner);
+  startedSyncs += 1;
+  const sync = startedSyncs;
+  const status = await owner.sync();
+  // A slow response describes an earlier state, or an earlier login.
+  if (sync > shownSync && owner.user === myId()) {
+    shownSync = sync;
+    setKeyStatus(status);
+  }
   return status;
 }
 

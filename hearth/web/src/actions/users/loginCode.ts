@@ -10,7 +10,10 @@ import type {
   LoginCodeTokenObject,
 } from "../../core/api/schema.ts";
 import { base32 } from "../../core/users/base32.ts";
+import { formatCodeLink, formatTypedCode, generatePassphrase, type LoginCode } from "../../core/users/loginCodes.ts";
+import { userIdOf } from "../../core/users/tokens.ts";
 import { loginCode as text } from "../../i18n/loginCode.ts";
+import { KEY_TRANSFER, keyState, type KeyTransfer } from "../../store/e2ee/keys.ts";
 import { keep, read } from "../../store/shell/kept.ts";
 import { publicOrigin } from "../../store/shell/origins.ts";
 import { TOKEN } from "../../store/users/session.ts";
@@ -25,20 +28,42 @@ export const POLL_MS = 2000;
 
 // The logged-in device
 
-export const createLoginCode = (password: string): Promise<LoginCodeObject> =>
-  request("POST", PATH, { body: { password, origin: publicOrigin() } });
+/** The passphrase of the code that is shown. It is stored, because a phone can discard the page before the approval. */
+const PASSPHRASE = "loginPassphrase";
+
+/** Return a new code to type, and its link. If this device has a DM key, both get a part that the server never sees. */
+export async function createLoginCode(password: string): Promise<{ code: string; url: string }> {
+  const { code, url } = await request<LoginCodeObject>("POST", PATH, { body: { password, origin: publicOrigin() } });
+  const passphrase = keyState().dmKey ? generatePassphrase() : undefined;
+  keep(PASSPHRASE, passphrase);
+  return { code: formatTypedCode({ code, passphrase }), url: formatCodeLink(url, passphrase) };
+}
 
 export const getLoginCode = (): Promise<LoginCodeStatusObject> => request("GET", PATH);
 
-export const approveLoginCode = (number: string): Promise<void> => request("POST", `${PATH}/approve`, { body: { number } });
+async function lockKeys(passphrase: string): Promise<string> {
+  const { lockTransfer } = await import("../../core/e2ee/transfer.ts");
+  return lockTransfer(keyState(), passphrase);
+}
 
-export const cancelLoginCode = (): Promise<void> => request("DELETE", PATH);
+export async function approveLoginCode(number: string): Promise<void> {
+  const passphrase = read(PASSPHRASE, "");
+  const transfer = passphrase ? await lockKeys(passphrase) : undefined;
+  await request("POST", `${PATH}/approve`, { body: { number, transfer } });
+  keep(PASSPHRASE, null);
+}
+
+export function cancelLoginCode(): Promise<void> {
+  keep(PASSPHRASE, null);
+  return request("DELETE", PATH);
+}
 
 // The new device
 
 /** A claim that waits for its approval. It is stored, because phones discard a page in the background. */
 export interface Claim extends LoginCodeTicketObject {
   username: string;
+  passphrase?: string;
 }
 
 const CLAIM = "loginClaim";
@@ -67,23 +92,26 @@ export function dropClaim(): void {
 }
 
 /** Return the username of a code's account. */
-export async function checkLoginCode(code: string): Promise<string> {
+export async function checkLoginCode({ code }: LoginCode): Promise<string> {
   return (await post<LoginCodeAccountObject>("check", { code, secret: getSecret() })).username;
 }
 
-export async function claimLoginCode(code: string, username: string): Promise<Claim> {
+export async function claimLoginCode({ code, passphrase }: LoginCode, username: string): Promise<Claim> {
   const sent = getSecret();
-  const claim = { ...(await post<LoginCodeTicketObject>("claim", { code, secret: sent })), username };
+  const claim = { ...(await post<LoginCodeTicketObject>("claim", { code, secret: sent })), username, passphrase };
   // A claim that was canceled meanwhile must not log in at the next start.
   if (sent === secret) keep(CLAIM, claim);
   return claim;
 }
 
 /** Log in if a claim is approved, and return whether the wait is over. Throws if the claim has ended. */
-export async function pollClaim({ ticket }: Claim, isWanted: () => boolean): Promise<boolean> {
+export async function pollClaim({ ticket, passphrase }: Claim, isWanted: () => boolean): Promise<boolean> {
   try {
-    const { token } = await post<LoginCodeTokenObject>("finish", { ticket });
+    const { token, transfer } = await post<LoginCodeTokenObject>("finish", { ticket });
     if (!token || !isWanted()) return false;
+    const user = userIdOf(token);
+    // Only a logged-in page can store keys, and a phone may discard this one before it has connected.
+    if (user && transfer && passphrase) keep(KEY_TRANSFER, { user, data: transfer, passphrase } satisfies KeyTransfer);
     dropClaim();
     if (!hasSession()) enter({ token });
     return true;

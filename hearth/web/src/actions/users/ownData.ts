@@ -1,7 +1,8 @@
 // The export of the own data, and the deletion of the own account.
 import { request } from "../../api/client.ts";
 import { download } from "../../api/download.ts";
-import { token } from "../../store/users/session.ts";
+import { eraseKeys } from "../../store/e2ee/keys.ts";
+import { myId, token } from "../../store/users/session.ts";
 import { logOut } from "./session.ts";
 
 export const FAILED = 2;
@@ -33,8 +34,11 @@ export function exportedFile(path: string): Promise<Blob> {
 
 /** Delete the account, and everything that this browser keeps of it. */
 export async function deleteAccount(password: string): Promise<void> {
+  // The gateway can end the session before the response arrives.
+  const user = myId();
   await request("POST", "/users/@me/delete", { body: { password } });
   await logOut(true);
+  eraseKeys(user);
 }
 
 /** Disable the account until its next login. */

@@ -12,6 +12,7 @@ import { Connection } from "../../gateway/socket.ts";
 import type { AuthSession, OwnUser } from "../../core/api/types.ts";
 import { gateway } from "../../i18n/gateway.ts";
 import { ALERT_DEVICE, wanted } from "../../store/notifications/alertPrefs.ts";
+import { eraseKeys, resetKeyStatus } from "../../store/e2ee/keys.ts";
 import { apply } from "../../store/index.ts";
 import { carried } from "../../store/shell/carried.ts";
 import { forget, keep, read, watchOtherTabs } from "../../store/shell/kept.ts";
@@ -210,10 +211,13 @@ async function forgetEnded(): Promise<void> {
   const token = read<string | null>(REFUSED, null);
   if (!token) return;
   try {
-    const { ended } = await request<{ ended: boolean }>("POST", "/auth/sessions/ended", { body: { token } });
+    const { ended, reason } = await request<{ ended: boolean; reason?: string }>("POST", "/auth/sessions/ended", { body: { token } });
     keep(REFUSED, null);
     // Another window may have logged in meanwhile.
-    if (ended && !read(store.TOKEN, null)) await clean();
+    const current = read<string | null>(store.TOKEN, null);
+    const user = userIdOf(token);
+    if (reason === "device_logout" && user && user !== userIdOf(current)) eraseKeys(user);
+    if (ended && !current) await clean();
   } catch {
     // Without an answer, the next start asks again.
   }
@@ -242,6 +246,7 @@ function end(reason: string): void {
   batch(() => {
     outbox.leave();
     store.ended(reason);
+    resetKeyStatus();
   });
   if (isReplaced) keep(store.TOKEN, stored);
   if (!refused) return;
@@ -339,13 +344,19 @@ watchOtherTabs(() => REVOKING, () => {
   void finishLogout(token);
 });
 
-/** Log out at once, and delete drafts and unsent messages of this browser. `ended` means that the server has ended the session. */
+/**
+ * Log out at once, and delete drafts and unsent messages of this browser.
+ *
+ * `ended` means that the server has ended the session. The DM key then stays, because nobody was asked to save it.
+ */
 export async function logOut(ended = false): Promise<void> {
   const token = ended ? null : store.token();
+  const user = userIdOf(token);
   const hadNotifications = wanted();
   if (token) void flushMarks().then(() => finishLogout(token));
   abortChanges();
   end("");
+  if (user) eraseKeys(user);
   const cleaned = clean();
   // This follows the cleanup, which makes room in a full storage.
   if (token) keep(REVOKING, [...revoking(), token]);
@@ -359,14 +370,14 @@ export async function listSessions(): Promise<AuthSession[]> {
 }
 
 /** Log out devices. Those that have logged out meanwhile are skipped. */
-export async function endSessions(hashes: string[], password: string): Promise<void> {
+export async function endSessions(hashes: string[], password: string, { erasesDmKey = false } = {}): Promise<void> {
   try {
-    await request("POST", "/auth/sessions/logout", { body: { session_id_hashes: hashes, password } });
+    await request("POST", "/auth/sessions/logout", { body: { session_id_hashes: hashes, password, erase_dm_key: erasesDmKey || undefined } });
   } catch (error) {
     const fields = error instanceof Refusal ? error.fields : {};
     const remaining = hashes.filter((_, index) => !fields[`session_id_hashes.${index}`]);
     if (remaining.length === hashes.length) throw error;
-    if (remaining.length) await endSessions(remaining, password);
+    if (remaining.length) await endSessions(remaining, password, { erasesDmKey });
   }
 }
 

@@ -70,7 +70,7 @@ export type AuthClientInfo = { os: string | null; platform: string | null; locat
 
 export type AuthSessionObject = { id_hash: string; approx_last_used_time: string; client_info: AuthClientInfo; logged_in_at: string };
 
-export type AuthSessionsLogout = { session_id_hashes: Array<string>; password?: string | null };
+export type AuthSessionsLogout = { session_id_hashes: Array<string>; password?: string | null; erase_dm_key?: boolean };
 
 export type AuthSessionsObject = { user_sessions: Array<AuthSessionObject> };
 
@@ -157,6 +157,8 @@ export type CallRecordObject = { participants: Array<string>; ended_timestamp: s
 export type CallbackInteractionObject = { id: string; type: number; channel_id: string; guild_id?: string; response_message_id?: string; response_message_loading?: boolean; response_message_ephemeral?: boolean };
 
 export type CallbackObject = { interaction: CallbackInteractionObject; resource?: ResourceObject };
+
+export type Card = { user: string; key: string; recipient: string };
 
 export type ChallengeObject = { ticket: string; challenge: string };
 
@@ -308,9 +310,19 @@ export type DieObject = { value: number; dropped: boolean };
 
 export type DirectGifsObject = { name: "KLIPY" | "GIPHY"; api_origin: string; media_origins: Array<string>; page_pattern: string; key: string; rating: "g" | "pg" | "pg-13" | "r" };
 
+export type DmCardCreate = { key: string; recipient: string; previous: string | null; keyring: string; contacts: string; password: string };
+
+export type DmCardObject = { card: Card | null };
+
 export type DmChannelObject = { id: string; type: number; last_message_id: string | null; recipients: Array<UserObject>; flags: number; last_pin_timestamp?: string | null; name?: string | null; icon?: string | null; owner_id?: string; nicks?: Array<{ [key: string]: string }> };
 
 export type DmCreateForm = { recipient_id?: string | number | null; recipients?: Array<string | number> | null; access_tokens?: Array<string> | null; nicks?: { [key: string]: string | null } | null };
+
+export type DmKeyFileObject = { card: string; name: string; version: number; data: string };
+
+export type DmKeyFileWrite = { data: string; proof: string };
+
+export type DmKeysObject = { cards: Array<Card>; files: Array<DmKeyFileObject> };
 
 export type Embed = { title?: string | null; description?: string | null; url?: string | null; color?: number | null; timestamp?: string | null; author?: EmbedAuthor | null; footer?: EmbedFooter | null; image?: EmbedMedia | null; thumbnail?: EmbedMedia | null; video?: EmbedMedia | null; fields?: Array<EmbedField> | null };
 
@@ -586,7 +598,7 @@ export type LocationObject = { location: string };
 
 export type LoginCodeAccountObject = { username: string };
 
-export type LoginCodeApproval = { number: string };
+export type LoginCodeApproval = { number: string; transfer?: string | null };
 
 export type LoginCodeClaim = { code: string; secret: string };
 
@@ -594,13 +606,13 @@ export type LoginCodeCreate = { password: string; origin?: string | null };
 
 export type LoginCodeFinish = { ticket: string };
 
-export type LoginCodeObject = { code: string; url: string; qr_code: string; expires_in: number };
+export type LoginCodeObject = { code: string; url: string; expires_in: number };
 
 export type LoginCodeStatusObject = { state: "none" | "waiting" | "claimed" | "approved"; os: string | null; platform: string | null; same_network: boolean | null };
 
 export type LoginCodeTicketObject = { ticket: string; number: string };
 
-export type LoginCodeTokenObject = { token?: string };
+export type LoginCodeTokenObject = { token?: string; transfer?: string };
 
 export type LoginForm = { login: string; password: string; undelete?: boolean };
 
@@ -860,7 +872,7 @@ export type PreviewRequest = { channel_id: string | number; after?: string | num
 
 export type PreviewsForm = { channels: Array<PreviewRequest> };
 
-export type PrivateUserObject = { id: string; username: string; global_name: string | null; avatar: string | null; discriminator: string; public_flags: number; flags: number; primary_guild: null; avatar_decoration_data: null; bot?: boolean; imported?: boolean; guest?: boolean; mfa_enabled: boolean; locale: string; verified?: boolean; email?: string | null; premium_type: number; banner: string | null; accent_color: number | null; bio?: string; pronouns?: string; token?: string; operator?: boolean };
+export type PrivateUserObject = { id: string; username: string; global_name: string | null; avatar: string | null; discriminator: string; public_flags: number; flags: number; primary_guild: null; avatar_decoration_data: null; bot?: boolean; imported?: boolean; guest?: boolean; mfa_enabled: boolean; locale: string; verified?: boolean; email?: string | null; premium_type: number; banner: string | null; accent_color: number | null; bio?: string; pronouns?: string; token?: string; operator?: boolean; dm_card?: string };
 
 export type ProfileMetadata = { bio: string; pronouns: string; accent_color: number | null; banner: string | null; theme_colors: null; emoji: null; popout_animation_particle_type: null; profile_effect: null; guild_id?: string };
 
@@ -1062,7 +1074,7 @@ export type SendError = { code: number; message: string };
 
 export type Separator = { id?: number | null; spacing?: 1 | 2 | null; divider?: boolean | null; type: 14 };
 
-export type ServerConfigObject = { gif_provider: string | null; direct_gifs: DirectGifsObject | null; limits: ContentLimits; identity: ServerIdentity; public_archive: boolean; guild_creators: string; has_sso: boolean; public_url: string | null; guest_links: boolean };
+export type ServerConfigObject = { gif_provider: string | null; direct_gifs: DirectGifsObject | null; limits: ContentLimits; identity: ServerIdentity; public_archive: boolean; guild_creators: string; has_sso: boolean; public_url: string | null; guest_links: boolean; encrypted_dms: boolean };
 
 export type ServerIdentity = { name: string; icon: string | null; privacy_url: string | null; terms_url: string | null; legal_notice_url: string | null };
 
@@ -1070,7 +1082,7 @@ export type SessionStartLimit = { total: number; remaining: number; reset_after:
 
 export type SessionStatusForm = { token: string };
 
-export type SessionStatusObject = { ended: boolean };
+export type SessionStatusObject = { ended: boolean; reason: "device_logout" | "other" | null };
 
 export type SettingsEmojiObject = { id: string | null; name: string | null; animated: boolean };
 
@@ -1351,6 +1363,7 @@ export type EventName =
   | "CHANNEL_RECIPIENT_REMOVE"
   | "CHANNEL_UPDATE"
   | "CLAIM_REQUESTS_UPDATE"
+  | "DM_KEYS_UPDATE"
   | "GUEST_KNOCKS_UPDATE"
   | "GUILD_APPLICATION_COMMAND_INDEX_UPDATE"
   | "GUILD_AUDIT_LOG_ENTRY_CREATE"

@@ -1,6 +1,7 @@
 // The strips under the header of the main window.
 import { createEffect, createSignal, type JSX, onCleanup, Show, Suspense } from "solid-js";
 import { lazy } from "../../ui/loading/lazy.ts";
+import { keyStatus } from "../../store/e2ee/keys.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
 import { place } from "../../store/shell/place.ts";
 import { serverAlerts } from "../../store/console/serverAlerts.ts";
@@ -18,6 +19,7 @@ const Notices = lazy(() => import("../community/welcome/Notices.tsx"));
 const VerificationNotice = lazy(() => import("../community/welcome/VerificationNotice.tsx"));
 const ServerAlerts = lazy(() => import("../console/ServerAlerts.tsx"));
 const SecurityAlert = lazy(() => import("../users/SecurityAlert.tsx"));
+const KeyBanner = lazy(() => import("../e2ee/KeyBanner.tsx"));
 const ViewBanner = lazy(() => import("../moderation/members/ViewBanner.tsx"));
 
 /** The height of the strips in pixels, so that a call's floating video can stay below them. */
@@ -76,6 +78,11 @@ export function Under(props: { bar?: JSX.Element; children?: JSX.Element }): JSX
         <Show when={securityAlerts().length}>
           <Suspense>
             <SecurityAlert />
+          </Suspense>
+        </Show>
+        <Show when={keyStatus()}>
+          <Suspense>
+            <KeyBanner />
           </Suspense>
         </Show>
         <Show when={serverAlerts().length}>

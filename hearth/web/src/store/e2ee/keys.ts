@@ -6,11 +6,8 @@ import { dropMember, NO_KEYS } from "../../core/e2ee/contacts.ts";
 import type { KeyState, KeyStatus, KeyStore, Review } from "../../core/e2ee/types.ts";
 import type { Reducers } from "../events.ts";
 import { channels } from "../guilds/channels.ts";
-import { keep, read, watchOtherTabs } from "../shell/kept.ts";
-import { myId } from "../users/session.ts";
-
-/** The start of the stored name of each account's `KeyState`. */
-export const KEY_STATES = "dmKeys.";
+import { keep, KEY_STATES, read, watchOtherTabs } from "../shell/kept.ts";
+import { myId, session } from "../users/session.ts";
 
 const [revision, setRevision] = createSignal(0);
 watchOtherTabs(
@@ -26,10 +23,18 @@ export function keyStoreOf(user: Id): KeyStore {
       // Work that outlasts a logout must not bring the key back.
       if (user !== myId()) throw new Error("The session has ended.");
       if (JSON.stringify(state) === JSON.stringify(this.read())) return;
+      // Browsers evict ordinary storage, and this may be the only copy.
+      if (state.dmKey !== this.read().dmKey) navigator.storage?.persist?.().catch(() => {});
       if (!keep(KEY_STATES + user, state)) throw new Error("This browser can't store the DM key.");
       setRevision((count) => count + 1);
     },
   };
+}
+
+/** Remove an account's keys from this device. Only its owner's tap may lead here. */
+export function eraseKeys(user: Id): void {
+  keep(KEY_STATES + user, null);
+  setRevision((count) => count + 1);
 }
 
 let cached = { user: "", revision: -1, state: NO_KEYS };
@@ -41,8 +46,25 @@ export function keyState(): KeyState {
   return cached.state;
 }
 
-/** The result of the last sync, or null before the first. */
+/** Return whether the account or this device has a key. Otherwise there is nothing to sync. */
+export const hasKeys = (): boolean => Boolean(session.me?.dm_card || keyState().dmKey);
+
+/** The result of this login's last sync, or null before the first. */
 export const [keyStatus, setKeyStatus] = createSignal<KeyStatus | null>(null);
+
+const [keyUpdates, setKeyUpdates] = createSignal(0);
+
+/** Return a value that changes whenever the keys need a sync, which includes another tab unlocking them. */
+export const keySyncCause = (): string | false => hasKeys() && `${session.sessionId} ${keyUpdates()} ${keyState().dmKey}`;
+
+/** The stored name of a `KeyTransfer`, until the login that it came with has opened it. */
+export const KEY_TRANSFER = "keyTransfer";
+
+export interface KeyTransfer {
+  user: Id;
+  data: string;
+  passphrase: string;
+}
 
 const [reviews, setReviews] = createStore<Record<Id, Review | undefined>>({});
 export { reviews };
@@ -59,7 +81,14 @@ export function isEncrypted(channelId: Id): boolean {
 /** Return whether the server can read a message. Only then may its text cause a request, such as for a link's card. */
 export const isPlain = (message: Message): boolean => !message.sealed && !isEncrypted(message.channel_id);
 
+/** Drop what the page has learned during a login, because the next one may be another account's. */
+export function resetKeyStatus(): void {
+  setKeyStatus(null);
+  setReviews(reconcile({}));
+}
+
 export const reducers: Reducers = {
+  DM_KEYS_UPDATE: () => setKeyUpdates((count) => count + 1),
   CHANNEL_RECIPIENT_REMOVE(d: { channel_id: Id; user: { id: Id } }) {
     if (!isEncrypted(d.channel_id)) return;
     const store = keyStoreOf(myId());

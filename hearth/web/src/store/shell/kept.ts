@@ -96,14 +96,18 @@ export function sharedByTabs<T>(name: string, first: T): [Accessor<T>, (next: T)
   return [value, change];
 }
 
-/** Remove all stored values except `kept`, at a log-out. */
+/** The start of the stored name of each account's DM keys. They may be the last copy, so only `eraseKeys` removes them. */
+export const KEY_STATES = "dmKeys.";
+
+/** Remove all stored values except `kept` and the DM keys, at a log-out. */
 export function forget(...kept: string[]): void {
   // The next person who logs in on this page must not see them either.
   batch(() => resets.forEach((reset, name) => kept.includes(name) || reset()));
   try {
     for (const key of Object.keys(sessionStorage)) if (key.startsWith(PREFIX)) sessionStorage.removeItem(key);
     for (const key of Object.keys(storage())) {
-      if (key.startsWith(PREFIX) && !kept.some((name) => key === PREFIX + name)) storage().removeItem(key);
+      const isKept = key.startsWith(PREFIX + KEY_STATES) || kept.some((name) => key === PREFIX + name);
+      if (key.startsWith(PREFIX) && !isKept) storage().removeItem(key);
     }
   } catch {
     // A blocked storage has nothing to remove.

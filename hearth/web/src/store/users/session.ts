@@ -131,6 +131,9 @@ export const reducers: Reducers = {
   USER_UPDATE(d: OwnUser) {
     if (d.id === session.me?.id) setSession("me", (was) => ({ ...(was as OwnUser), ...d }));
   },
+  DM_KEYS_UPDATE(d: { card: string }) {
+    if (session.me) setSession("me", "dm_card", d.card);
+  },
   AUTH_SESSION_CHANGE(d: { auth_session_id_hash?: string }) {
     if (d.auth_session_id_hash) setSession("authSessionHash", d.auth_session_id_hash);
   },

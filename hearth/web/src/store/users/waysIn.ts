@@ -6,6 +6,7 @@ import { myId, token } from "./session.ts";
 export interface Passkey {
   id: Id;
   name: string;
+  cred_id: string;
   created_at: string;
   last_used: string | null;
   domain: string;

@@ -19,6 +19,7 @@ export const userLabels = {
   privacy: {
     settings: "tabs.privacy",
     safety: "dms.title dms.all friends storage.title",
+    dmKeys: "title setUp.action unlock.action save.show save.action older.action replace.action",
     gifs: "label",
     archive: "choice choices allHint",
   },

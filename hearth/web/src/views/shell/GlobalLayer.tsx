@@ -9,13 +9,15 @@ import { shareLastChannel } from "../../parts/shell/landing.ts";
 import { knocks, own, ringing } from "../../store/voice/voice.ts";
 import { KeyBuffer } from "../../ui/loading/KeyBuffer.ts";
 import { serverConfig } from "../../store/shell/serverConfig.ts";
-import { whenSettled, whenWanted } from "../../store/shell/settled.ts";
+import { painted, whenSettled, whenWanted } from "../../store/shell/settled.ts";
 import { isAtHome } from "../../parts/shell/pages.ts";
 import { path } from "../../ui/router.ts";
 import { say } from "../../ui/toast.tsx";
 import { withdrawUndoOffer } from "../../ui/undoOffer.tsx";
 import { createBackgroundResource } from "../../ui/loading/resource.ts";
 import { unseenAlertId } from "../../store/users/securityAlerts.ts";
+import { keySyncCause } from "../../store/e2ee/keys.ts";
+import { keyDialog } from "../../parts/e2ee/keyDialog.ts";
 import styles from "./GlobalLayer.module.css";
 import { CallStrip } from "../../parts/shell/CoverStrips.tsx";
 import { isInPocket, setInPocket } from "../../parts/voice/pocket.ts";
@@ -32,6 +34,7 @@ const CallLayer = lazy(() => import("../../parts/voice/CallLayer.tsx"));
 const NoticeToast = lazy(async () => ({
   default: (await import("../../parts/moderation/notices/NoticeBanner.tsx")).NoticeToast,
 }));
+const KeyDialogs = lazy(() => import("../../parts/e2ee/KeyDialogs.tsx"));
 const PocketMode = lazy(() => import("../../parts/voice/PocketMode.tsx"));
 
 export function GlobalLayer(): JSX.Element {
@@ -43,6 +46,10 @@ export function GlobalLayer(): JSX.Element {
   whenWanted(hasWaitingChanges, sendChanges);
   createBackgroundResource(unseenAlertId, async () =>
     (await import("../../actions/users/securityAlerts.ts")).checkSecurityAlerts(),
+  );
+  createBackgroundResource(
+    () => painted() && keySyncCause(),
+    async () => (await import("../../actions/e2ee/session.ts")).syncKeys(),
   );
   onCleanup(() => setSwitching(false));
   onCleanup(() => setInPocket(false));
@@ -95,6 +102,11 @@ export function GlobalLayer(): JSX.Element {
       <Show when={serverConfig().has_sso && own.phase === "none" && inMainWindow()}>
         <Suspense>
           <SsoReminder />
+        </Suspense>
+      </Show>
+      <Show when={keyDialog()}>
+        <Suspense>
+          <KeyDialogs />
         </Suspense>
       </Show>
       <Show when={switching()}>

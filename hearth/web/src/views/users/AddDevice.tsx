@@ -1,8 +1,9 @@
 // The logged-in device's side of a login code: it shows the code, describes the new device, and approves it.
 import { batch, createEffect, createSignal, type JSX, Match, on, onCleanup, Show, Switch } from "solid-js";
+import { renderSVG } from "uqr";
 import { approveLoginCode, cancelLoginCode, createLoginCode, getLoginCode, POLL_MS } from "../../actions/users/loginCode.ts";
 import { findTrustUrl } from "../../actions/voice/remotes/manage.ts";
-import type { LoginCodeObject, LoginCodeStatusObject } from "../../core/api/schema.ts";
+import type { LoginCodeStatusObject } from "../../core/api/schema.ts";
 import { loginCode } from "../../i18n/loginCode.ts";
 import { remotes } from "../../i18n/remotes.ts";
 import { shell } from "../../i18n/shell.ts";
@@ -22,9 +23,12 @@ const text = loginCode.dialog;
 
 const NUMBER_LENGTH = 3;
 
+/** The server can't draw the link, because it must not see all of it. */
+const drawQrCode = (url: string) => `data:image/svg+xml,${encodeURIComponent(renderSVG(url, { ecc: "M", border: 4 }))}`;
+
 export function AddDevice(props: { onClose: () => void }): JSX.Element {
   const proof = createProof();
-  const [shown, setShown] = createSignal<LoginCodeObject>();
+  const [shown, setShown] = createSignal<{ code: string; url: string }>();
   const [claim, setClaim] = createSignal<LoginCodeStatusObject>();
   const [hasExpired, setExpired] = createSignal(false);
   const [number, setNumber] = createSignal("");
@@ -130,10 +134,10 @@ export function AddDevice(props: { onClose: () => void }): JSX.Element {
         <Match when={shown()}>
           {(code) => (
             <div class={styles.shown} tabindex="-1" ref={(element) => queueMicrotask(() => element.focus())}>
-              <img src={code().qr_code} alt={text.qr} />
+              <img src={drawQrCode(code().url)} alt={text.qr} />
               <Show when={trustUrl()}>{(url) => <p class="soft small">{remotes.phone.trust({ url: url() })}</p>}</Show>
               <p>{text.steps({ url: code().url.replace(/#.*/, "") })}</p>
-              <p class={styles.code}>{code().code}</p>
+              <p class={styles.code} dir="ltr">{code().code}</p>
               <p class="soft small">{text.warning}</p>
             </div>
           )}

@@ -5,6 +5,7 @@ import { listRemotes, removeRemote } from "../../actions/voice/remotes/manage.ts
 import { endSessions, listSessions, registration } from "../../actions/users/session.ts";
 import type { AuthSession } from "../../core/api/types.ts";
 import { ago, stamp } from "../../core/time/time.ts";
+import { dmKeys } from "../../i18n/dmKeys.ts";
 import { remotes as remoteText } from "../../i18n/remotes.ts";
 import { settings } from "../../i18n/settings.ts";
 import { shell } from "../../i18n/shell.ts";
@@ -12,6 +13,7 @@ import { draftOf } from "../../parts/shell/drafts.ts";
 import { addingDevice as adding } from "../../parts/users/addDevice.ts";
 import { deviceName } from "../../parts/users/deviceName.ts";
 import { ProofDialog } from "../../parts/users/Proof.tsx";
+import { hasKeys, keyStatus } from "../../store/e2ee/keys.ts";
 import { newestEventId } from "../../store/users/securityAlerts.ts";
 import { session } from "../../store/users/session.ts";
 import { now, today } from "../../store/time/clock.ts";
@@ -48,9 +50,11 @@ export function Devices(): JSX.Element {
   const only = () => (ending().length === 1 ? ending()[0] : undefined);
   const question = (one = only()) => (one ? text.question({ device: deviceName(one.client_info) }) : text.questionAll({ count: ending().length }));
   const details = (one = only()) => (one ? describe(one) : text.staysLoggedIn);
+  /** Logging out all devices at once could erase the last copy of the key. */
+  const erasesDmKey = () => hasKeys() && only() !== undefined;
   const end = async (password: string) => {
     const hashes = ending().map((one) => one.id_hash);
-    await endSessions(hashes, password);
+    await endSessions(hashes, password, { erasesDmKey: erasesDmKey() });
     // "All other devices" includes this browser's remotes. The rest end with their logins.
     if (hashes.length > 1) await Promise.all((await listRemotes()).map((remote) => removeRemote(remote.id)));
     void refetch();
@@ -87,7 +91,11 @@ export function Devices(): JSX.Element {
         </Show>
       </div>
       <Show when={ending().length}>
-        <ProofDialog bad title={question()} intro={details()} action={text.logOut} run={end} onClose={chosen.clear} />
+        <ProofDialog bad title={question()} intro={details()} action={text.logOut} run={end} onClose={chosen.clear}>
+          <Show when={erasesDmKey()}>
+            <p>{keyStatus() === "ready" ? dmKeys.deviceLogout : dmKeys.lastCopy}</p>
+          </Show>
+        </ProofDialog>
       </Show>
       <Show when={adding() && !isSsoOnly()}>
         <AddDevice onClose={() => (adding.clear(), void refetch())} />

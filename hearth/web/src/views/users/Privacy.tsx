@@ -16,6 +16,7 @@ import { directProvider } from "../../store/messages/gifs/consent.ts";
 import { gifConsent } from "../../i18n/gifConsent.ts";
 import { gifs } from "../../i18n/gifs.ts";
 import { ConsentList } from "../../parts/community/archive/Consent.tsx";
+import { DmKey } from "./DmKey.tsx";
 
 const FRIEND_SOURCES = ["all", "mutual_friends", "mutual_guilds"] as const;
 
@@ -98,6 +99,7 @@ export default function Privacy(): JSX.Element {
       <ConsentList />
       <h2>{text.storage.title}</h2>
       <p class="soft">{text.storage.text}</p>
+      <DmKey />
     </div>
   );
 }

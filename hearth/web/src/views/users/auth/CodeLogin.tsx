@@ -10,6 +10,7 @@ import {
   pollClaim,
 } from "../../../actions/users/loginCode.ts";
 import { reasonOf } from "../../../core/api/refusal.ts";
+import { isCompleteCode, type LoginCode, parseScannedCode, parseTypedCode } from "../../../core/users/loginCodes.ts";
 import { common } from "../../../i18n/common.ts";
 import { entry } from "../../../i18n/entry.ts";
 import { loginCode } from "../../../i18n/loginCode.ts";
@@ -23,11 +24,10 @@ import styles from "./Entry.module.css";
 
 const text = loginCode.page;
 
-/** The letters and digits of a short code. */
-const CODE_LENGTH = 8;
-
 export default function CodeLogin(props: { code: string }): JSX.Element {
-  const [code, setCode] = createSignal("");
+  const [typed, setTyped] = createSignal("");
+  /** Null while the typed code is incomplete or has a typo. */
+  const [code, setCode] = createSignal<LoginCode | null>(null);
   const [username, setUsername] = createSignal("");
   const [claim, setClaim] = createSignal(pendingClaim());
   const [failure, setFailure] = createSignal("");
@@ -35,12 +35,15 @@ export default function CodeLogin(props: { code: string }): JSX.Element {
   const { busy, error, send } = sending(async () => {
     setFailure("");
     if (setLoggedIn(hasSession())) return;
-    if (username()) setClaim(await claimLoginCode(code(), username()));
-    else setUsername(await checkLoginCode(code()));
+    const entered = code();
+    if (!entered) setFailure(text.typo);
+    else if (username()) setClaim(await claimLoginCode(entered, username()));
+    else setUsername(await checkLoginCode(entered));
   });
-  const typeCode = (typed: string) => {
-    setCode(typed);
-    if (typed.replaceAll(/[\s-]/g, "").length === CODE_LENGTH && !busy()) void send();
+  const typeCode = (value: string) => {
+    setTyped(value);
+    setCode(parseTypedCode(value));
+    if (isCompleteCode(value) && !busy()) void send();
   };
   // A scanned code leaves the address bar and the history at once.
   createEffect(() => {
@@ -50,7 +53,7 @@ export default function CodeLogin(props: { code: string }): JSX.Element {
       navigate("/login/code", { replace: true });
       setClaim(null);
       setUsername("");
-      setCode(scanned);
+      setCode(parseScannedCode(scanned));
       void send();
     });
   });
@@ -74,7 +77,8 @@ export default function CodeLogin(props: { code: string }): JSX.Element {
         else if (isOver) navigate("/", { replace: true });
       } catch (ended) {
         setFailure(reasonOf(ended));
-        setCode("");
+        setTyped("");
+        setCode(null);
         setUsername("");
         setClaim(null);
       }
@@ -123,8 +127,8 @@ export default function CodeLogin(props: { code: string }): JSX.Element {
       </Match>
       <Match when={true}>
         <Card title={entry.log.withCode} intro={text.intro} onSubmit={() => void send()}>
-          <CodeField label={text.code} error={failure() || error()} value={code()} onInput={typeCode} />
-          <Button type="submit" kind="primary" wide busy={busy()} disabled={!code().trim()}>
+          <CodeField label={text.code} error={failure() || error()} value={typed()} onInput={typeCode} />
+          <Button type="submit" kind="primary" wide busy={busy()} disabled={!code() && !typed().trim()}>
             {entry.second.action}
           </Button>
           <Cancel />

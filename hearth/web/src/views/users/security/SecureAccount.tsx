@@ -1,18 +1,23 @@
 // "Secure my account": its section in the settings, and its dialog.
 import { createSignal, type JSX, onCleanup, Show } from "solid-js";
+import { replaceAnyKey } from "../../../actions/e2ee/ownKey.ts";
 import { secureAccount } from "../../../actions/users/security.ts";
 import { reasonOf, Refusal } from "../../../core/api/refusal.ts";
+import { dmKeys } from "../../../i18n/dmKeys.ts";
 import { secureAccount as text } from "../../../i18n/secureAccount.ts";
 import { settings } from "../../../i18n/settings.ts";
+import { type KeyDialogKind, openKeyDialog } from "../../../parts/e2ee/keyDialog.ts";
 import { createProof, ProofField } from "../../../parts/users/Proof.tsx";
 import { REVIEW_PATH, securing } from "../../../parts/users/securing.ts";
+import { hasKeys } from "../../../store/e2ee/keys.ts";
 import { setSecured } from "../../../store/users/secured.ts";
 import { me } from "../../../store/users/session.ts";
-import { dropProof, proofMethodId, waysIn } from "../../../store/users/waysIn.ts";
+import { dropProof, proof as givenProof, proofMethodId, waysIn } from "../../../store/users/waysIn.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { Dialog } from "../../../ui/Dialog.tsx";
 import { TextField } from "../../../ui/Field.tsx";
 import { navigate } from "../../../ui/router.ts";
+import { attempt } from "../../../ui/toast.tsx";
 import layout from "../../settings/Settings.module.css";
 import styles from "./security.module.css";
 
@@ -37,6 +42,12 @@ export function SecureAccount(): JSX.Element {
   );
 }
 
+/** Return the dialog that follows. After a failure, the old key still works, so that dialog offers another attempt. */
+async function replaceDmKey(): Promise<KeyDialogKind> {
+  const isReplaced = await attempt(() => replaceAnyKey(givenProof()));
+  return isReplaced ? "save" : "replace";
+}
+
 function SecureDialog(): JSX.Element {
   const words = text.dialog;
   // A proof without a passkey or provider would hide the buttons that choose the one to keep.
@@ -55,8 +66,10 @@ function SecureDialog(): JSX.Element {
     setBusy(true);
     try {
       setSecured(await secureAccount(proof(), newPassword()));
+      const keyStep = hasKeys() && (await replaceDmKey());
       securing.clear();
       navigate(REVIEW_PATH);
+      if (keyStep) openKeyDialog(keyStep);
     } catch (error) {
       const fields = error instanceof Refusal ? error.fields : {};
       const isBesideField = fields.new_password || (fields.password && !proofMethodId());
@@ -82,6 +95,9 @@ function SecureDialog(): JSX.Element {
         <li>{words.sessions}</li>
         <li>{words.methods}</li>
         <li>{words.passkeys}</li>
+        <Show when={hasKeys()}>
+          <li>{dmKeys.replace.securing}</li>
+        </Show>
         <li>{words.recent}</li>
         <li>{words.recentLinks}</li>
       </ul>
