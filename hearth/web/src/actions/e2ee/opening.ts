@@ -23,13 +23,18 @@ export interface Found {
 
 /** For each channel and signed name, the first message that had it, and its highest revision if it was edited. */
 const seen = new Map<string, { id: Id; edited?: Sealed }>();
-/** The oldest encrypted message of each channel. It stands in for the start until the first review. */
+/** The oldest encrypted message that this page has seen of each channel. */
 const oldestSealed = new Map<Id, Id>();
 /** The messages that another key may open, by ID. */
 const locked = new Map<Id, Found>();
 
-const startOf = (channel: Id) => keyState().contacts.conversations[channel]?.start ?? oldestSealed.get(channel);
 const revisionOf = (sealed?: Sealed) => (sealed?.status === "open" ? sealed.body.revision : -1);
+
+/** Return the ID after which no message may be plain. The signed start may be unknown yet, or too late: the server proposed it. */
+function startOf(channel: Id): Id | undefined {
+  const limits = [keyState().contacts.conversations[channel]?.start, oldestSealed.get(channel)];
+  return limits.filter((id) => id !== undefined).toSorted(compare)[0];
+}
 
 /** Return the encrypted conversation that has a message. The server must not move that to a plain one. */
 export function conversationWith(id: Id): Id | undefined {
@@ -108,7 +113,10 @@ export async function openAll(found: Found[]): Promise<void> {
   const results = await openEnvelopes(envelopes, identities);
   // An unlock or a logout has come in between.
   if (keyState().identities.join() !== identities.join()) return openAll(found);
+  const starts = () => sealed.map(({ message }) => startOf(message.channel_id)).join();
+  const before = starts();
   showAll(found, new Map(sealed.map((one, index) => [one, results[index] ?? INVALID])));
+  if (starts() !== before) recheckPlain();
 }
 
 /** Open messages, however many attempts the worker needs. */
@@ -145,7 +153,7 @@ function recheckPlain(): void {
   for (const message of Object.values(unwrap(messages))) {
     if (message.sealed || !isEncrypted(message.channel_id)) continue;
     const shown = showPlain(message, startOf(message.channel_id));
-    if (shown === message) continue;
+    if (JSON.stringify(shown) === JSON.stringify(message)) continue;
     // An update only overwrites the fields that it has.
     const erased = Object.fromEntries(Object.keys(message).map((name) => [name, undefined]));
     apply("MESSAGE_UPDATE", { ...erased, ...shown });

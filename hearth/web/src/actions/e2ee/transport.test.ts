@@ -278,6 +278,12 @@ test("plain messages are checked again once the start is known", async () => {
   expect(messages[id(11)]?.poll).toBeUndefined();
 });
 
+test("a plain message after an encrypted one is hidden, whatever the start", async () => {
+  await load(plain(8));
+  await dispatch("MESSAGE_CREATE", await encrypted(7));
+  expect(messages[id(8)]?.content).toBe(words.invalid);
+});
+
 test.each<[string, () => object | Promise<object>, string]>([
   ["plain text", () => plain(20), words.invalid],
   ["plain text in another channel's name", () => plain(20, { channel_id: PLAIN }), words.invalid],
