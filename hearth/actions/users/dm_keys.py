@@ -96,35 +96,38 @@ async def publish_dm_card(scope: HumanScope, body: DmCardCreate) -> DmKeysObject
 
 @operation(
     "PUT",
-    PATH + "/{name}",
+    PATH + "/{file_name}",
     rate=Rate(60, per=60),
     lock="call",
     body_bytes=KEYS_BODY_BYTES,
     extension=True,
 )
-async def save_dm_key_file(scope: HumanScope, name: str, body: DmKeyFileWrite) -> None:
+async def save_dm_key_file(scope: HumanScope, file_name: str, body: DmKeyFileWrite) -> None:
     """Store the next version of the current card's `keyring`, `contacts` or `passkey-{id}`.
 
     The card's key must sign the write, so that a stolen token can't destroy a keyring.
     """
     runtime, user_id = scope.runtime, scope.caller.user_id
-    passkey_id = None if name in (KEYRING, CONTACTS) else await _require_passkey_id(scope, name)
-    if name != CONTACTS and len(body.data) > MAX_KEY_FILE_BYTES:
+    passkey_id = None
+    if file_name not in (KEYRING, CONTACTS):
+        passkey_id = await _require_passkey_id(scope, file_name)
+    if file_name != CONTACTS and len(body.data) > MAX_KEY_FILE_BYTES:
         message = f"Must be {MAX_KEY_FILE_BYTES} or fewer in length."
         raise invalid_form((("data",), "BASE_TYPE_MAX_LENGTH", message))
     proof = verify_signed(body.proof, KeyFileProof, channel_id=None, user_id=user_id)
-    if proof is None or proof.name != name or proof.sha256 != sha256(body.data).hexdigest():
+    if proof is None or proof.name != file_name or proof.sha256 != sha256(body.data).hexdigest():
         message = "The proof is not for this file. Sign the file's name, version and hash."
         raise invalid_form((("proof",), "INVALID_PROOF", message))
     card = (await runtime.metadata.current_dm_cards([user_id])).get(user_id)
     if card is None or proof.key != card.key:
         raise ApiError(KEYS_CHANGED)
-    if proof.version != await runtime.metadata.dm_key_file_version(user_id, card.hash, name) + 1:
+    version = await runtime.metadata.dm_key_file_version(user_id, card.hash, file_name)
+    if proof.version != version + 1:
         raise ApiError(KEYS_CHANGED)
     file = DmKeyFile(
         user_id=user_id,
         card=card.hash,
-        name=name,
+        name=file_name,
         version=proof.version,
         passkey_id=passkey_id,
         data=body.data,

@@ -47,7 +47,6 @@ _GRANT = f"{_USER} AND application_id IN shared_applications"
 _BOT = f"{_USER} AND user_id IN (SELECT id FROM main.users WHERE bot)"
 _UNEXPIRED = "expires_at_ms > 1000 * strftime('%s')"
 _CHARACTER_AVATAR = "path LIKE 'avatars/%' AND path <> 'avatars/' || user_id"
-_HAS_PASSKEY = "(passkey_id IS NULL OR passkey_id IN (SELECT id FROM main.passkeys))"
 _SHARED = "users", "guilds", "channels", "applications"
 
 
@@ -70,8 +69,8 @@ CHOICES = (
     Choice("two-factor authentication", "recovery_codes", _USER),
     Choice("passkeys", "passkeys", _USER),
     # Only a passkey's copy is ever deleted here: a keyring may be the last one.
-    Choice("DM keys", "dm_key_files", f"{_USER} AND passkey_id NOT NULL", "delete"),
-    Choice("DM keys", "dm_key_files", f"{_USER} AND {_HAS_PASSKEY}", "update insert"),
+    Choice("DM keys", "dm_key_files", f"{_USER} AND passkey_id NOT NULL"),
+    Choice("DM keys", "dm_key_files", f"{_USER} AND passkey_id IS NULL", "update insert"),
     Choice("DM keys", "dm_cards", _USER, "insert"),
     Choice("linked providers", "identities", _USER, columns="user_id issuer subject"),
     Choice("email addresses", "mail_addresses", _USER),

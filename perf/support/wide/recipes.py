@@ -2,12 +2,14 @@
 
 from typing import Any
 
+from hearth.core.e2ee.keys import MAX_CONTACTS_BYTES, MAX_RETIRED_BYTES
 from hearth.core.messages.limits import ContentLimits
 from hearth.core.messages.pages import MAX_PAGE_VERSIONS
 from perf.support.year_dataset import vocabulary
 from tests.demo.content import TECHNICAL
+from tests.support.e2ee import base64
 from tests.support.growth.recipes import GROWTH_RECIPES
-from tests.support.sweeps.recipes import IN_VOICE, after, result
+from tests.support.sweeps.recipes import IN_VOICE, PROOF, after, result
 from tests.support.sweeps.tenant import Tenant
 
 MARKUP = {"content": "\n".join(TECHNICAL)}
@@ -58,6 +60,15 @@ async def many_pages(tenant: Tenant) -> int:
     return await tenant.id("guild")
 
 
+async def many_key_files(tenant: Tenant) -> int:
+    """Replace the user's card until the retired ones have as many bytes as they may."""
+    contacts = {"contacts": base64(bytes(MAX_CONTACTS_BYTES - 1000))}
+    for _ in range(MAX_RETIRED_BYTES // MAX_CONTACTS_BYTES + 1):
+        body = await tenant.recipes["next_card"](tenant)
+        await tenant.call("publish_dm_card", body | PROOF | contacts)
+    return await tenant.id("user")
+
+
 async def repeating_event(tenant: Tenant) -> Any:
     rule = {"start": "2070-01-01T10:00:00Z", "frequency": 2, "time_zone": "Europe/Berlin"}
     body = IN_VOICE | {"description": "Bring **snacks**. " * 50, "recurrence_rule": rule}
@@ -68,6 +79,7 @@ WIDE_RECIPES = {
     "repeating_event": repeating_event,
     "long_page": long_page,
     "many_pages": many_pages,
+    "many_key_files": many_key_files,
     **GROWTH_RECIPES,
     **{each.__name__: each for each in (word, kicked_member, kick, imported_guild, top_role)},
     "promoted_bot": after(

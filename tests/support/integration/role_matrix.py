@@ -369,7 +369,7 @@ async def no_character(app: RoleMatrixEnv) -> dict[str, Any]:
 
 
 async def a_keyring(app: RoleMatrixEnv) -> dict[str, Any]:
-    return {"name": "keyring"}
+    return {"file_name": "keyring"}
 
 
 async def a_harvest(app: RoleMatrixEnv) -> dict[str, Any]:

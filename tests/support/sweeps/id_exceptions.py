@@ -27,6 +27,9 @@ NOT_SWEPT = {
     r"(restore|erase)_my_former_guild path.guild_id": (
         "It is looked up in the caller's own list, which `test_former_guilds.py` tries."
     ),
+    r"(publish_dm_card|save_dm_key_file) \S+": (
+        "It is compared with the caller's own cards and passkeys, which `test_keys.py` tries."
+    ),
     r"update_guild_vanity_url body.code": "It is a new name.",
     r"delete_favorite_gif path.key": "It is the hash of a URL in the caller's own list.",
     r"get_sticker_pack path.pack_id": "Packs are public.",
@@ -92,7 +95,7 @@ IGNORED = {
 """Fields that may accept a foreign ID, if it behaves like one that doesn't exist."""
 
 REFERENCES = {
-    r"(get_user|update_note|(create|delete)_relationship) path.user_id|create_dm body.recipient_id"
+    r"(get_user|get_dm_card|update_note|(create|delete)_relationship) path.user_id|create_dm body.recipient_id"
     r"|\w+ body.(content|allowed_mentions.users|data.options.value) \w+ member": (
         "As on Discord, anyone can look up and address a user by ID."
     ),

@@ -22,6 +22,7 @@ from tests.support.actions.attachments import put_upload
 from tests.support.actions.imported_guild import ImportedGuild
 from tests.support.actions.oauth import create_application
 from tests.support.actions.ownership import proof
+from tests.support.e2ee import Keys
 from tests.support.harness import PASSWORD
 from tests.support.integration.role_matrix import IMAGE
 from tests.support.passkey_authenticator import Authenticator
@@ -252,6 +253,25 @@ async def attestation(tenant: Tenant) -> Any:
 @recipe
 async def passkey(tenant: Tenant) -> Any:
     return await tenant.call("create_passkey", NAMED | PROOF | await attestation(tenant))
+
+
+@recipe
+async def next_card(tenant: Tenant) -> Any:
+    """Return the body that replaces the user's card."""
+    current = await _publish_card(tenant)
+    return Keys(current.user).card_body(current)
+
+
+@recipe
+async def next_keyring(tenant: Tenant) -> Any:
+    return (await _publish_card(tenant)).file_body("keyring", 2, b"keyring")
+
+
+async def _publish_card(tenant: Tenant) -> Keys:
+    keys = Keys(await tenant.id("user"))
+    previous = (await tenant.call("get_my_user")).get("dm_card")
+    await tenant.call("publish_dm_card", keys.card_body() | PROOF | {"previous": previous})
+    return keys
 
 
 @recipe

@@ -214,6 +214,15 @@ add("(update|delete)_relationship", user_id="{friend}")
 add("get_note", user_id="{noted}")
 add("create_passkey", NEW_PASSKEY)
 add("delete_passkey|unlink_identity|create_login_code", PROOF)
+add(
+    "publish_dm_card",
+    PROOF | {name: f"{{next_card.{name}}}" for name in ("key", "recipient", "previous")},
+)
+add(
+    "save_dm_key_file",
+    {"data": "{next_keyring.data}", "proof": "{next_keyring.proof}"},
+    file_name="keyring",
+)
 add("secure_my_account", PROOF | {"new_password": "another long password"})
 add("remove_review_item", PROOF | {"type": "friend", "id": "{friend}"})
 add("logout_auth_sessions", PROOF | {"session_id_hashes": ["{session}"]})

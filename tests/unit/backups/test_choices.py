@@ -386,6 +386,7 @@ def test_a_lost_opt_out_makes_the_next_bridge_ask(
 
 def test_an_unused_feature_is_no_loss(restore: Restore) -> None:
     change = "DELETE FROM bridge_consents; DELETE FROM bridged_channels"
+    change += "; DELETE FROM dm_cards; DELETE FROM dm_key_files"
     assert "carried over" not in restore(change, "0068_webhook_takeovers")
 
 

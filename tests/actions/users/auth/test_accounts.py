@@ -221,11 +221,11 @@ async def test_users_list_and_end_their_sessions(app: AppHarness) -> None:
     # The device learns that someone ended its session. The server may also have lost one.
     for token, ended in ((first, True), (second, False), ("unknown", False)):
         answer = await call_with_token(app, second, "check_ended_session", {"token": token})
-        assert answer == {"ended": ended}
+        assert answer["ended"] == ended
     app.clock.seconds += REVOCATION_TTL_MS / 1000
     await prune_revocations(app.leader)
     answer = await call_with_token(app, second, "check_ended_session", {"token": first})
-    assert answer == {"ended": False}
+    assert not answer["ended"]
 
 
 async def test_users_cannot_end_sessions_of_others(app: AppHarness) -> None:

@@ -1,7 +1,10 @@
 """The security history, its alerts, and which logouts erase a device's drafts."""
 
+import pytest
+
 from hearth.actions.operator.export_contents import _collect_account_data
 from hearth.actions.users.auth.history import prune_security_history
+from hearth.actions.users.auth.revoked_sessions import REVOCATION_TTL_MS, prune_revocations
 from hearth.actions.users.auth.tokens import session_id_hash
 from hearth.core.ids import MAX_ID
 from hearth.core.users.events import SecurityEventCreate
@@ -121,16 +124,34 @@ async def test_the_history_lasts_ninety_days(app):
     assert [row["detail"] for row in await history(app, token)] == ["password"]
 
 
-async def test_only_a_logout_with_a_proof_makes_a_device_erase_its_drafts(app):
+@pytest.mark.parametrize(
+    ("fields", "reason"),
+    [
+        ({}, None),
+        ({"erase_dm_key": True}, None),
+        (PROOF, "other"),
+        (PROOF | {"erase_dm_key": True}, "device_logout"),
+    ],
+)
+async def test_only_a_logout_with_a_proof_makes_a_device_erase_anything(app, fields, reason):
     token = await register(app, "dan")
-    for proof in {}, PROOF:
-        other = (await log_in(app, "dan"))["token"]
-        id = session_id_hash((await app.entry.tokens.authenticate(other)).token)
-        await call_with_token(
-            app, token, "logout_auth_sessions", {"session_id_hashes": [id], **proof}
-        )
-        answer = await call_with_token(app, None, "check_ended_session", {"token": other})
-        assert answer == {"ended": bool(proof)}
+    other = {"token": (await log_in(app, "dan"))["token"]}
+    id = session_id_hash((await app.entry.tokens.authenticate(other["token"])).token)
+    await call_with_token(app, token, "logout_auth_sessions", {"session_id_hashes": [id], **fields})
+    answer = await call_with_token(app, None, "check_ended_session", other)
+    assert answer == {"ended": bool(reason), "reason": reason}
+    app.clock.seconds += REVOCATION_TTL_MS / 1000
+    await prune_revocations(app.coordinator)
+    assert not (await call_with_token(app, None, "check_ended_session", other))["ended"]
+
+
+@pytest.mark.parametrize("name", ["update_my_user", "secure_my_account"])
+async def test_a_device_keeps_its_dm_key_after_a_new_password(app, name):
+    token = await register(app, "dan")
+    other = {"token": (await log_in(app, "dan"))["token"]}
+    await call_with_token(app, token, name, PROOF | {"new_password": "another long password"})
+    answer = await call_with_token(app, None, "check_ended_session", other)
+    assert answer == {"ended": True, "reason": "other"}
 
 
 async def test_repeated_authorizations_do_not_bury_the_history(app):

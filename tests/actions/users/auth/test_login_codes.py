@@ -21,6 +21,7 @@ from hearth.core.users.auth.login_codes import LoginCodeCreate
 from hearth.core.users.auth.models import SUSPENDED, Account
 from hearth.core.users.events import SecurityEventCreate
 from hearth.runtime.dispatch import dispatch_operation
+from hearth.store.metadata import SqlMetadataStore
 from tests.support.actions.accounts import (
     PASSWORD,
     add_passkey,
@@ -92,6 +93,39 @@ async def test_a_device_is_named_approved_and_logged_in_despite_lost_responses(a
     assert sorted(systems, key=str) == ["Android", None]
     app.clock.seconds += 1
     await expect_error(app, INVALID_LOGIN_CODE, None, FINISH, waiting)
+
+
+async def test_a_transfer_comes_only_with_the_token_and_goes_with_the_code(app):
+    laptop = await register(app, "dan")
+    waiting = await claim(app, laptop)
+    approval = waiting | {"transfer": "a2V5"}
+    assert await field_error(app, laptop, APPROVE, approval | {"number": "0"}) == "WRONG_NUMBER"
+    assert await call_with_token(app, None, FINISH, waiting) == {}
+    await call_with_token(app, laptop, APPROVE, approval)
+    await call_with_token(app, laptop, "delete_login_code")  # The dialog closes.
+    first, second = [await call_with_token(app, None, FINISH, waiting) for _ in range(2)]
+    assert first["transfer"] == second["transfer"] == "a2V5"
+
+    await call_with_token(app, first["token"], "logout")
+    await expect_error(app, INVALID_LOGIN_CODE, None, FINISH, waiting)
+    app.clock.seconds += TICKET_TTL_S + 1
+    await prune_login_codes(app.coordinator)
+    assert await app.leader.metadata.list_login_codes(1 << 50) == []
+
+
+async def test_an_approval_during_a_poll_brings_its_transfer(app, monkeypatch):
+    laptop = await register(app, "dan")
+    waiting = await claim(app, laptop)
+    read_code = SqlMetadataStore.login_code
+
+    async def read_then_approve(store, link_hash):
+        row = await read_code(store, link_hash)
+        monkeypatch.undo()
+        await call_with_token(app, laptop, APPROVE, waiting | {"transfer": "a2V5"})
+        return row
+
+    monkeypatch.setattr(SqlMetadataStore, "login_code", read_then_approve)
+    assert (await call_with_token(app, None, FINISH, waiting))["transfer"] == "a2V5"
 
 
 async def test_a_code_needs_a_proof_which_the_new_session_lacks(app):

@@ -5,6 +5,7 @@ from contextlib import AsyncExitStack
 
 import msgspec
 import pytest
+from msgspec.structs import replace
 
 from hearth.core.errors import ApiError
 from hearth.net.admin_server import handle_admin_request
@@ -83,6 +84,17 @@ async def test_an_operator_command_returns_once_it_holds(cluster, worker, bob):
     request = msgspec.json.encode({"operation": "suspend_user", "body": {"user": str(BOB)}})
     assert b"error" not in await handle_admin_request(cluster.leader_of(BOB).runtime, request, 0)
     await assert_only_bob_is_rejected(worker)
+
+
+async def test_a_new_card_is_in_every_leader_before_its_next_call(cluster, worker, bob):
+    await worker.call("get_channel", ANN, channel_id=TEXT)
+    other, own = cluster.leader, cluster.leader_of(BOB)
+    other.broker.muted = {BROADCAST.kind}
+    await other.network.subscriber.sync([BROADCAST])
+    async with own.network.revocation_barrier():
+        await own.runtime.save([replace(own.runtime.user(BOB), dm_card="new")])
+    await worker.call("trigger_typing_indicator", ANN, channel_id=TEXT)
+    assert other.runtime.user(BOB).dm_card == "new"
 
 
 async def test_a_login_after_it_gets_no_ready(cluster, worker, bob):
