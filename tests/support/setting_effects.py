@@ -60,7 +60,7 @@ SETTINGS = {
     ),
     "update_user_settings": Effects(
         "custom_status status guild_folders guild_checklists gif_consent locale_confirmed locale "
-        "last_channel_id "
+        "last_channel_id encryption_hint_seen "
         "restricted_guilds default_guilds_restricted friend_source_flags favorite_channels "
         "favorite_emojis",
         {

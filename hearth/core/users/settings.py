@@ -410,6 +410,8 @@ class UserSettingsPatch(Form, kw_only=True, omit_defaults=True):
     developer_mode: bool | UnsetType = UNSET
     disable_games_tab: bool | UnsetType = UNSET
     enable_tts_command: bool | UnsetType = UNSET
+    encryption_hint_seen: bool | UnsetType = UNSET
+    """Set once Hearth's client has offered to encrypt a DM. Discord has no such setting."""
     explicit_content_filter: Annotated[int, Meta(ge=0, le=2)] | UnsetType = UNSET
     favorite_channels: FavoriteIds | UnsetType = UNSET
     """Favorite channels and pinned DMs, oldest first. Discord has no such setting."""
@@ -471,6 +473,7 @@ DEFAULT_USER_SETTINGS: dict[str, Any] = {
     "developer_mode": False,
     "disable_games_tab": True,
     "enable_tts_command": True,
+    "encryption_hint_seen": False,
     "explicit_content_filter": 0,
     "favorite_channels": [],
     "favorite_emojis": [],

@@ -7,6 +7,8 @@ import { call, join, joinUnmuted, leave, retry, setDeafened, setMuted } from "..
 import { askToSpeak } from "../src/actions/voice/stage.ts";
 import { wishes } from "../src/actions/voice/voiceTalk.ts";
 import { changeBlur, flipCamera, setCameraOn } from "../src/actions/voice/voiceVideo.ts";
+import { beginConversation, NO_KEYS } from "../src/core/e2ee/contacts.ts";
+import { keyStoreOf } from "../src/store/e2ee/keys.ts";
 import { question } from "../src/parts/shell/dialogs.ts";
 import { printableTalkKeys } from "../src/parts/shell/keyboard/focus.ts";
 import { headphonesControl, microphoneControl } from "../src/parts/voice/audioControls.ts";
@@ -771,4 +773,23 @@ test("invitations and requests to speak follow the user to other pages", async (
   expect(unseenRequests()).toMatchObject([{ user_id: cat.id }]);
   setPlace({ guild: GUILD, channel: NEW, message: null });
   expect([hasUnseenInvitation(), unseenRequests()]).toEqual([false, []]);
+});
+
+test("a call in an encrypted conversation requires encryption, whatever the server says about the channel", () => {
+  const contacts = beginConversation(NO_KEYS.contacts, GROUP, "0", [], []);
+  join(storedChannel(GROUP));
+  expect(wishes().encryption).toBe("preferred");
+  keyStoreOf(ann.id).write({ ...NO_KEYS, contacts });
+  onTestFinished(() => keyStoreOf(ann.id).write(NO_KEYS));
+  receive("CHANNEL_UPDATE", { id: GROUP, type: 3, recipients: [bob], voice_encryption: "off" });
+  expect(wishes().encryption).toBe("required");
+});
+
+test("the server can't move a DM's call to another channel", async () => {
+  join(storedChannel(GROUP));
+  await connectToGroup();
+  update({ guild_id: GROUP, channel_id: VOICE });
+  receive("VOICE_SERVER_UPDATE", { guild_id: GROUP, token: "other" });
+  await vi.dynamicImportSettled();
+  expect(own.channelId).toBe(GROUP);
 });

@@ -16,7 +16,8 @@ export const PAGE = 50;
 /** Report a message, or without one the person. Return whether any moderator can read the report. */
 export async function report(guildId: Id | undefined, userId: Id, message: Message | undefined, body: { category: Category; comment: string }): Promise<boolean> {
   const path = message ? `/channels/${message.channel_id}/messages/${message.id}/reports` : `/guilds/${guildId}/members/${userId}/reports`;
-  return (await request<{ has_reader: boolean }>("POST", path, { body })).has_reader;
+  const signed = message?.sealed?.status === "open" ? message.sealed.signed : undefined;
+  return (await request<{ has_reader: boolean }>("POST", path, { body: { ...body, signed } })).has_reader;
 }
 
 export async function appeal(guildId: Id, text: string): Promise<void> {

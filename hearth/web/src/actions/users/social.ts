@@ -4,6 +4,7 @@ import { type Channel, ChannelType, type Id, type User } from "../../core/api/ty
 import { channels, noteChannel } from "../../store/guilds/channels.ts";
 import { apply } from "../../store/index.ts";
 import { postMessage } from "../messages/post.ts";
+import { noteDeparture } from "../../store/e2ee/keys.ts";
 
 type Told = Channel & { recipients: User[] };
 
@@ -59,5 +60,7 @@ export async function addToGroup(channelId: Id, userIds: Id[]): Promise<Id> {
 }
 
 export async function removeFromGroup(channelId: Id, userId: Id): Promise<void> {
+  // The tap counts, whether or not the server obeys and says so.
+  noteDeparture(channelId, userId);
   await request("DELETE", `/channels/${channelId}/recipients/${userId}`);
 }

@@ -150,7 +150,7 @@ export function join(channel: Channel, rejoinSessionId?: string): void {
   if (store.own.channelId === channel.id && store.own.phase !== "failed") return;
   if (store.myRoomOf(channel)) return;
   loadTalk().catch(() => {});
-  if (encryptionMode(channel) !== "off") preloadWorker();
+  if (encryptionMode(channel.id) !== "off") preloadWorker();
   const guildId = channel.guild_id ?? null;
   const { phase, again, deafMic, guildId: was } = store.own;
   if (phase !== "asking") beforeJoin = { phase, again, deafMic };
@@ -333,6 +333,8 @@ async function connect(server: store.Server): Promise<void> {
   const voice = store.voiceOf(server.home, myId());
   const { guildId, channelId, phase } = store.own;
   if (phase === "none" || (guildId ?? channelId) !== server.home || !voice?.channel_id) return;
+  // Nobody can be moved out of a DM's call, and a move would take an open microphone to where encryption is optional.
+  if (!guildId && voice.channel_id !== channelId) return;
   if (takeLongAbsence()) stopSending();
   const cause = store.own.refusal && disconnectCause(sessionId);
   if (cause) return fail(cause);

@@ -1,8 +1,8 @@
 // The person's current voice connection, what it is told about the device, and the push-to-talk keys.
 import { encodersFor } from "../../core/voice/quality.ts";
-import type { Channel, Id, VoiceState } from "../../core/api/types.ts";
+import type { Id, VoiceState } from "../../core/api/types.ts";
 import { voice as text } from "../../i18n/voice.ts";
-import { isPrivate, may } from "../../store/guilds/channels.ts";
+import { channels, isPrivate, may } from "../../store/guilds/channels.ts";
 import { isBlocked, relationships } from "../../store/users/relationships.ts";
 import { isInCall, isMuted, isStage, myChannel, myVoice, own, silenced } from "../../store/voice/voice.ts";
 import * as device from "../../store/voice/voiceDevice.ts";
@@ -11,6 +11,7 @@ import type { Sound } from "../../voice/sounds.ts";
 import type { Talk, Wishes } from "../../voice/talk.ts";
 import { command } from "../users/session.ts";
 import { listenToTalkKeys } from "./talkKeys.ts";
+import { isEncrypted } from "../../store/e2ee/keys.ts";
 
 let talk: Talk | null = null;
 /** The codes of the push-to-talk keys that are held. */
@@ -28,8 +29,12 @@ export function replaceTalk(next: Talk | null): Talk | null {
   return before;
 }
 
-export const encryptionMode = (channel?: Channel): string =>
-  channel && isStage(channel) ? "off" : (channel?.voice_encryption ?? "preferred");
+/** This device's own record decides for an encrypted conversation, even if the server alters or removes the channel. */
+export function encryptionMode(channelId: Id | null): string {
+  if (channelId && isEncrypted(channelId)) return "required";
+  const channel = channels[channelId ?? ""];
+  return channel && isStage(channel) ? "off" : (channel?.voice_encryption ?? "preferred");
+}
 
 /** Return whether the user has chosen push to talk, or their channel requires it. */
 export const usesPushToTalk = (): boolean =>
@@ -72,7 +77,7 @@ export function wishes(): Wishes {
     sharesGame: device.streamQuality().contentHint === "motion",
     direct: device.direct() && channel !== undefined && isPrivate(channel),
     channelId: own.channelId,
-    encryption: encryptionMode(channel),
+    encryption: encryptionMode(own.channelId),
   };
 }
 

@@ -346,6 +346,8 @@ export interface Message {
   /** The role that each reaction gives, if the message has a role menu. */
   /** Present in the notice that a move leaves behind. */
   moved?: { count: number; message_id: Id };
+  /** Marks the system messages about encrypting a conversation. */
+  encryption?: "requested" | "started";
   reaction_roles?: { emoji: Emoji; role_id: Id }[];
   /** Present on a shared page, which these roles may edit. */
   page?: { role_ids: Id[]; version_id: Id; editor_id: Id; has_coauthors: boolean };

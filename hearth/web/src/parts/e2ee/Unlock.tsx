@@ -4,7 +4,7 @@ import { enterKey, listPasskeyCopies, unlockByPasskey } from "../../actions/e2ee
 import { common } from "../../i18n/common.ts";
 import { dmKeys } from "../../i18n/dmKeys.ts";
 import { securityEvents } from "../../i18n/securityEvents.ts";
-import { keyStatus } from "../../store/e2ee/keys.ts";
+import { hasKeys, keyStatus } from "../../store/e2ee/keys.ts";
 import { Button } from "../../ui/Button.tsx";
 import { createBackgroundResource } from "../../ui/loading/resource.ts";
 import { sending } from "../../ui/sending.ts";
@@ -72,6 +72,12 @@ export function UnlockPanel(props: { inDialog?: boolean }): JSX.Element {
       </Show>
       {/* Without the server's answer, nothing is known about the key. */}
       <Switch fallback={<p role="status">{common.loading}</p>}>
+        {/* A restore can leave a member of an encrypted conversation without a card. */}
+        <Match when={!hasKeys()}>
+          <Button kind="primary" onClick={() => openKeyDialog("setUp")}>
+            {dmKeys.setUp.action}
+          </Button>
+        </Match>
         <Match when={keyStatus() === "locked" || keyStatus() === "outdated"}>
           <EnterKey />
         </Match>

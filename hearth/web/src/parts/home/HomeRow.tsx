@@ -24,6 +24,8 @@ import { CustomStatus } from "../users/CustomStatus.tsx";
 import { ConversationFace } from "./ConversationFace.tsx";
 import styles from "./Home.module.css";
 import { LastLine } from "./LastLine.tsx";
+import { e2ee } from "../../i18n/e2ee.ts";
+import { isEncrypted } from "../../store/e2ee/keys.ts";
 
 const HomeMenu = lazy(() => import("./HomeMenu.tsx"));
 
@@ -60,6 +62,11 @@ export function HomeRow(props: { channel: Channel }): JSX.Element {
               <Icon name={channelIcon(channel)} size={14} />
             </Show>
             <span class="cut">{name()}</span>{" "}
+            <Show when={isEncrypted(channel.id)}>
+              <span class="soft" role="img" aria-label={e2ee.lock.listed}>
+                <Icon name="lock" size={14} />
+              </span>
+            </Show>
             <Show
               when={guilds[channel.guild_id ?? ""]}
               fallback={isDm && !narrow() && <CustomStatus id={channel.recipient_ids?.[0] ?? ""} />}

@@ -36,7 +36,9 @@ import { directProvider } from "../../store/messages/gifs/consent.ts";
 import { myId } from "../../store/users/session.ts";
 import { OnlyYou, Thinking } from "../bots/answers/Marks.tsx";
 import { Forwarded } from "./copies/Forwarded.tsx";
-import { isPlain } from "../../store/e2ee/keys.ts";
+import { isEncrypted, isPlain } from "../../store/e2ee/keys.ts";
+import { Flags, OpenRequest } from "../e2ee/Marks.tsx";
+import { systemSentence } from "./systemSentence.ts";
 
 const SOURCE_MESSAGE_DELETED = 1 << 3;
 
@@ -56,7 +58,7 @@ interface Place {
 }
 
 /** The forms of a message. */
-type Form = "text" | "leaving" | "editor" | "blocked" | "thinking" | "alert" | "system";
+type Form = "text" | "leaving" | "editor" | "blocked" | "thinking" | "alert" | "invalid" | "system";
 
 export function MessageBody(props: Place & { elementId?: string }): JSX.Element {
   const { id } = props;
@@ -67,6 +69,7 @@ export function MessageBody(props: Place & { elementId?: string }): JSX.Element 
   const form = createMemo<Form>(() => {
     if (isLeaving(id)) return "leaving";
     if (editing(channelId) === id && isShown()) return "editor";
+    if (props.message.sealed?.status === "invalid") return "invalid";
     if (props.message.type === 24) return "alert";
     if (isBlocked(props.message.author.id) && !blockedShown()) return "blocked";
     if (props.message.flags & MessageFlag.LOADING) return "thinking";
@@ -97,6 +100,8 @@ export function MessageBody(props: Place & { elementId?: string }): JSX.Element 
             {words.blocked}
           </button>
         );
+      case "invalid":
+        return <p class={styles.blocked}>{props.message.content}</p>;
       case "thinking":
         return <Thinking id={id} name={props.name} />;
       case "alert":
@@ -122,11 +127,17 @@ export function MessageBody(props: Place & { elementId?: string }): JSX.Element 
   };
   const onlyYou = untrack(() => props.message.flags & MessageFlag.EPHEMERAL) ? <OnlyYou message={props.message} /> : null;
   const result = untrack(() => props.message.type === 46) && createMemo(() => form() === "system" && <PollResult message={props.message} />);
+  const request = untrack(() => props.message.encryption) === "requested" && <OpenRequest message={props.message} channel={props.channel} />;
+  /** Whether the message shows content, which the server could have made up. */
+  const hasContent = () => form() === "text" || (form() === "system" && !systemSentence(props.message, "", props.channel));
+  const flags = !untrack(() => props.channel.guild_id) && createMemo(() => isEncrypted(channelId) && hasContent());
   const reacted = createMemo(() => form() !== "leaving" && Boolean(props.message.reactions?.length));
   const threaded = createMemo(() => Boolean(props.message.flags & MessageFlag.HAS_THREAD) || props.message.type === MessageType.THREAD_CREATED);
   return (
     <div class={styles.body} id={props.elementId}>
       {shown(form())}
+      {flags && flags() ? <Flags message={props.message} /> : null}
+      {request}
       {result && result()}
       {onlyYou}
       {reacted() ? <Reacted {...props} /> : null}

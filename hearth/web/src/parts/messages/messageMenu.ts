@@ -20,6 +20,7 @@ import { hasReacted } from "./reactions/quickReactions.tsx";
 import { isLeaving, removeSoon } from "./undo.ts";
 import { memberOf } from "../../store/guilds/guilds.ts";
 import { isGuestPage } from "../../core/shell/storage.ts";
+import { isEncrypted } from "../../store/e2ee/keys.ts";
 
 /** The message whose deletion waits for a confirmation. */
 const [doomed, setDoomed] = createSignal<Message | null>(null);
@@ -37,14 +38,15 @@ const WRITTEN = new Set([0, 19, 20, 23]);
 const UNDELETABLE = new Set([1, 2, 3, 4, 5, 21]);
 
 export function isWrittenByPerson(message: Message): boolean {
-  return WRITTEN.has(message.type) && !message.moved;
+  return WRITTEN.has(message.type) && !message.moved && !message.encryption;
 }
 
 export const isEphemeral = (message: Message) => Boolean(message.flags & MessageFlag.EPHEMERAL);
 export const hidesEmbeds = (message: Message) => Boolean(message.flags & MessageFlag.SUPPRESS_EMBEDS);
 
 export const isEditable = (message: Message): boolean =>
-  !(message.flags & MessageFlag.VOICE || message.poll || message.roll || message.message_snapshots);
+  !(message.flags & MessageFlag.VOICE || message.poll || message.roll || message.message_snapshots) &&
+  (!isEncrypted(message.channel_id) || message.sealed?.status === "open");
 
 /** An archived thread is no obstacle, because saving opens it again. */
 function canEditPage({ author, page }: Message, channel: Channel | undefined): boolean {
@@ -119,7 +121,8 @@ export function actionsOf(message: Message, of: Channel): MessageActions {
   if (open && written && may(channel, "PIN_MESSAGES")) found.pin = () => void attempt(() => setPinned(message, !message.pinned));
   const { poll, flags } = message;
   const copiable = written && !poll && !(flags & MessageFlag.LOADING);
-  if (copiable && may(channel, "READ_MESSAGE_HISTORY")) found.forward = () => openDialog({ kind: "forward", messages: [message] });
+  const canCopy = copiable && may(channel, "READ_MESSAGE_HISTORY");
+  if (canCopy && !isEncrypted(of.id)) found.forward = () => openDialog({ kind: "forward", messages: [message] });
   if (written && of.guild_id && may(channel, "MANAGE_MESSAGES") && may(channel, "READ_MESSAGE_HISTORY")) found.move = () => openDialog({ kind: "move", source: of, messages: [message] });
   const unpublished = copiable && of.type === ChannelType.ANNOUNCEMENT && !message.message_snapshots && !(flags & (MessageFlag.PUBLISHED | MessageFlag.FOLLOWED));
   if (unpublished && may(channel, "SEND_MESSAGES") && (own || may(channel, "MANAGE_MESSAGES"))) found.publish = () => ask("askToPublish", message);
@@ -133,9 +136,9 @@ export function actionsOf(message: Message, of: Channel): MessageActions {
   }
   if (((own && !message.page?.has_coauthors) || may(channel, "MANAGE_MESSAGES")) && !UNDELETABLE.has(message.type)) {
     found.remove = (event) => (event?.shiftKey ? removeSoon([message]) : attemptDelete(message));
-    if (open && written && message.content && (message.embeds.length || hidesEmbeds(message))) found.embeds = () => void attempt(() => actions.showEmbeds(message, hidesEmbeds(message)));
+    if (open && written && !isEncrypted(of.id) && message.content && (message.embeds.length || hidesEmbeds(message))) found.embeds = () => void attempt(() => actions.showEmbeds(message, hidesEmbeds(message)));
   }
-  if ((found.remove || found.forward) && !isLeaving(message.id)) found.select = () => startSelection(message);
+  if ((found.remove || canCopy) && !isLeaving(message.id)) found.select = () => startSelection(message);
   if (isGuestPage) return { react: found.react, quick: found.quick, reply: found.reply, edit: found.edit, remove: found.remove };
   return found;
 }

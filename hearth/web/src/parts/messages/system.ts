@@ -30,7 +30,10 @@ const SIGNS: Record<number, IconName> = {
 };
 
 /** Return the icon of a system message. */
-export const systemSign = (message: Message): IconName => (message.moved ? "move" : (SIGNS[message.type] ?? "dots"));
+export const systemSign = (message: Message): IconName => {
+  if (message.encryption) return message.encryption === "started" ? "lock" : "lockOpen";
+  return message.moved ? "move" : (SIGNS[message.type] ?? "dots");
+};
 
 /** Return the text of a system message. */
 export function systemText(message: Message, authorName: string, channel: Channel | undefined): string {

@@ -6,6 +6,7 @@ import { messages } from "../../i18n/messages.ts";
 import { threadLinks } from "../../i18n/threadLinks.ts";
 import { nameIn } from "../../store/guilds/guilds.ts";
 import { myId } from "../../store/users/session.ts";
+import { e2ee } from "../../i18n/e2ee.ts";
 
 /** Return undefined for a type without a sentence, such as a message that somebody wrote. */
 export function systemSentence(message: Message, authorName: string, channel: Channel | undefined): string | undefined {
@@ -15,6 +16,7 @@ export function systemSentence(message: Message, authorName: string, channel: Ch
   const text = isolate(message.content);
   const other = message.mentions[0] ? isolate(nameIn(guildId, message.mentions[0].id)) : words.someone;
   if (message.moved) return words.moved({ name, count: message.moved.count });
+  if (message.encryption) return (message.encryption === "started" ? e2ee.started : e2ee.requested)({ name });
   switch (message.type) {
     case 1:
       return words.added({ name, other });

@@ -51,6 +51,7 @@ const Move = lazy(() => import("../messages/moves/Move.tsx"));
 const StageTopic = lazyForm(() => import("../voice/StageTopic.tsx"));
 const SharePage = lazy(() => import("../messages/pages/SharePage.tsx"));
 const PageHistory = lazy(() => import("../messages/pages/PageHistory.tsx"));
+const EncryptionDialog = lazy(() => import("../e2ee/EncryptionDialog.tsx"));
 const Soundboard = lazy(() => import("../voice/soundboard/Soundboard.tsx"));
 
 /** Return the open dialog if it is of this kind. */
@@ -103,6 +104,7 @@ export default function Dialogs(): JSX.Element {
         </Match>
         <Match when={of("group")}>{(asked) => <EditGroup channelId={asked().channelId} onClose={closeDialog} />}</Match>
         <Match when={of("people")}>{(asked) => <AddPeople channelId={asked().channelId} onClose={closeDialog} />}</Match>
+        <Match when={of("encryption")} keyed>{(asked) => <EncryptionDialog {...asked} onClose={() => dialog() === asked && closeDialog()} />}</Match>
         <Match when={of("friend")}>{(asked) => <FriendName userId={asked().userId} onClose={closeDialog} />}</Match>
         <Match when={of("scheduled")}>
           <Scheduled onClose={closeDialog} />

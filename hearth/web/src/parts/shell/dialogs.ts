@@ -29,6 +29,7 @@ export type Asked =
   | { kind: "dm" }
   | { kind: "group"; channelId: Id }
   | { kind: "people"; channelId: Id }
+  | { kind: "encryption"; channelId: Id; isAnswer?: boolean }
   | { kind: "friend"; userId: Id }
   | { kind: "status" }
   | { kind: "folder"; folderId: number }

@@ -22,6 +22,9 @@ import { showProfile } from "../users/profile.ts";
 import { startVideoCall } from "../voice/showCall.ts";
 import { openDialog } from "./dialogs.ts";
 import { Rank } from "./headerFit.ts";
+import { e2ee } from "../../i18n/e2ee.ts";
+import { canEncrypt } from "../../store/e2ee/conversations.ts";
+import { isEncrypted } from "../../store/e2ee/keys.ts";
 
 const text = shell.header;
 
@@ -71,6 +74,9 @@ export function headerCommands(channel: Channel | undefined): HeaderCommand[] {
     add(Rank.ALWAYS, "phone", isRunning ? text.joinCall : text.call, () => void attempt(() => call(channel, !isRunning)));
     add(Rank.RARE, "camera", isRunning ? text.joinVideo : text.video, () => startVideoCall(channel));
   }
+  const showEncryption = () => openDialog({ kind: "encryption", channelId });
+  if (isEncrypted(channelId)) add(Rank.ALWAYS, "lock", e2ee.lock.encrypted, showEncryption);
+  else if (canEncrypt(channel)) add(Rank.FREQUENT, "lockOpen", e2ee.lock.plain, showEncryption);
   if (type === ChannelType.ANNOUNCEMENT) {
     add(Rank.COMMON, "megaphone", messages.follow, () => openDialog({ kind: "follow", channelId }));
   }

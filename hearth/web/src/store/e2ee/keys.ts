@@ -87,12 +87,15 @@ export function resetKeyStatus(): void {
   setReviews(reconcile({}));
 }
 
+/** Record that a member is gone. Only another member's tap lets them in again. */
+export function noteDeparture(channelId: Id, userId: Id): void {
+  if (!isEncrypted(channelId)) return;
+  const store = keyStoreOf(myId());
+  const state = store.read();
+  store.write({ ...state, contacts: dropMember(state.contacts, channelId, userId) });
+}
+
 export const reducers: Reducers = {
   DM_KEYS_UPDATE: () => setKeyUpdates((count) => count + 1),
-  CHANNEL_RECIPIENT_REMOVE(d: { channel_id: Id; user: { id: Id } }) {
-    if (!isEncrypted(d.channel_id)) return;
-    const store = keyStoreOf(myId());
-    const state = store.read();
-    store.write({ ...state, contacts: dropMember(state.contacts, d.channel_id, d.user.id) });
-  },
+  CHANNEL_RECIPIENT_REMOVE: (d: { channel_id: Id; user: { id: Id } }) => noteDeparture(d.channel_id, d.user.id),
 };

@@ -6,6 +6,7 @@ import type { Reducers } from "../events.ts";
 import { keep, read, readAll, watchOtherTabs } from "../shell/kept.ts";
 import { myId } from "../users/session.ts";
 import { draftOf } from "./outbox.ts";
+import { isEncrypted } from "../../store/e2ee/keys.ts";
 
 const listName = () => `characters.${myId()}`;
 const choicePrefix = () => `speaker.${myId()}.`;
@@ -66,6 +67,7 @@ export interface Speech {
  * which is better than posting it under the user's own name.
  */
 export function speechIn(channelId: Id): Speech {
+  if (isEncrypted(channelId)) return { text: draftOf(channelId), byPrefix: false };
   const choice = choices()[channelId];
   const { character, text } = matchPrefix(draftOf(channelId), characters());
   const speaker = character ?? (choice && (characters().find(({ id }) => id === choice.id) ?? choice));

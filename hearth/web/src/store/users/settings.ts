@@ -21,6 +21,8 @@ export interface SharedSettings {
   favorite_emojis: string[];
   /** The GIF provider that the browser may contact. */
   gif_consent: "" | "KLIPY" | "GIPHY";
+  /** Whether a plain DM has said that the operator could read it. */
+  encryption_hint_seen: boolean;
   status: "online" | "idle" | "dnd" | "invisible";
   custom_status: CustomStatus | null;
   locale: string;
@@ -28,7 +30,7 @@ export interface SharedSettings {
   last_channel_id?: Id | null;
 }
 
-const [settings, setSettings] = createStore<SharedSettings>({ restricted_guilds: [], default_guilds_restricted: false, friend_source_flags: { all: true }, guild_folders: [], guild_checklists: [], favorite_channels: [], favorite_emojis: [], status: "online", custom_status: null, gif_consent: "", locale: "en-US" });
+const [settings, setSettings] = createStore<SharedSettings>({ restricted_guilds: [], default_guilds_restricted: false, friend_source_flags: { all: true }, guild_folders: [], guild_checklists: [], favorite_channels: [], favorite_emojis: [], status: "online", custom_status: null, gif_consent: "", encryption_hint_seen: true, locale: "en-US" });
 export { settings };
 
 /** Return the person's communities and folders in their order. */
@@ -43,6 +45,7 @@ function learn(d: Partial<SharedSettings>): void {
   if (d.default_guilds_restricted !== undefined) setSettings("default_guilds_restricted", d.default_guilds_restricted);
   if (d.friend_source_flags !== undefined) setSettings("friend_source_flags", reconcile(d.friend_source_flags ?? { all: true }));
   if (d.gif_consent !== undefined) setSettings("gif_consent", d.gif_consent);
+  if (d.encryption_hint_seen !== undefined) setSettings("encryption_hint_seen", d.encryption_hint_seen);
   if (d.last_channel_id !== undefined) setSettings("last_channel_id", d.last_channel_id);
   if (d.locale) setSettings("locale", d.locale);
   // The store would merge an object with the old one.

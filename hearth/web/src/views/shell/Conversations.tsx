@@ -21,6 +21,8 @@ import { keepAlive } from "../../ui/keepAlive.tsx";
 import { lazy } from "../../ui/loading/lazy.ts";
 import { narrow } from "../../ui/media.ts";
 import styles from "./Conversations.module.css";
+import { EncryptionHint } from "../../parts/e2ee/EncryptionHint.tsx";
+import { isLockedOut } from "../../store/e2ee/conversations.ts";
 
 const Forum = lazy(() => import("../../parts/threads/forum/Forum.tsx"));
 const ThreadBar = lazy(() => import("../../parts/threads/ThreadBar.tsx"));
@@ -43,7 +45,7 @@ export function Conversations(props: { channel: Channel | undefined }): JSX.Elem
 
 function OpenConversation(props: { channel: Channel | undefined }): JSX.Element {
   const openId = createMemo(() => props.channel?.id);
-  const gated = createMemo(() => props.channel && isAgeGated(props.channel.id));
+  const gated = createMemo(() => props.channel && (isAgeGated(props.channel.id) || isLockedOut(props.channel.id)));
   createEffect(on(openId, (id) => id && noteVisit(id)));
   createEffect(on([openId, gated, chatting], ([id]) => id && queueMicrotask(focusOnArrival)));
   createEffect(on([openId, pane], () => (!narrow() || pane() === "nav") && revealSelectedRows()));
@@ -56,7 +58,8 @@ function OpenConversation(props: { channel: Channel | undefined }): JSX.Element 
   const timelines = keepAlive({
     shown: timelineId,
     limit: MAX_TIMELINES,
-    canKeep: (id) => hasMessageAccess(channels[id]) && may(channels[id], "READ_MESSAGE_HISTORY") && !isAgeGated(id),
+    canKeep: (id) =>
+      hasMessageAccess(channels[id]) && may(channels[id], "READ_MESSAGE_HISTORY") && !isAgeGated(id) && !isLockedOut(id),
     render: (id) => <Messages id={id} />,
   });
 
@@ -73,7 +76,12 @@ function OpenConversation(props: { channel: Channel | undefined }): JSX.Element 
           }
         >
           <Show when={openId()} keyed>
-            {(id) => <RetentionNotice channelId={id} />}
+            {(id) => (
+              <>
+                <RetentionNotice channelId={id} />
+                <EncryptionHint channelId={id} />
+              </>
+            )}
           </Show>
         </Under>
       </Show>
@@ -132,7 +140,11 @@ function Content(props: { id: Id }): JSX.Element {
           </div>
         }
       >
-        <div data-region>
+        <div
+          data-region
+          data-fills={isLockedOut(props.id) || undefined}
+          classList={{ [styles.locked as string]: isLockedOut(props.id) }}
+        >
           <Composer channel={channel()} name={channelName(channel())} />
         </div>
       </Show>

@@ -69,9 +69,14 @@ import { isGuestPage } from "../../../core/shell/storage.ts";
 import { requirePrefixes } from "../../../actions/messages/characterList.ts";
 import { hasCharacters, isListCurrent, speechIn } from "../../../store/messages/characters.ts";
 import { SpeakerButton, SpeakerLine } from "../characters/lazySpeaker.ts";
+import { e2ee } from "../../../i18n/e2ee.ts";
+import { hasCurrentKey, hasQuestions } from "../../../store/e2ee/conversations.ts";
+import { isEncrypted } from "../../../store/e2ee/keys.ts";
+import { sealed } from "../../../i18n/sealed.ts";
 
 const loadCommands = () => import("../../bots/commands/Commands.tsx");
 const Commands = lazy(loadCommands);
+const SendingChecks = lazy(() => import("../../e2ee/Questions.tsx"));
 const Recorder = lazy(() => import("./Recorder.tsx"));
 const loadScheduledLine = () => import("./ScheduledLine.tsx");
 const ScheduledLine = lazy(loadScheduledLine);
@@ -137,7 +142,13 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
     return isPrivate(props.channel) ? `@${props.name}` : signedName(props.channel);
   };
   watchReadOnlyDm(props.channel);
-  const can = createMemo(() => hasMessageAccess(channels[id]) && may(channels[id], "SEND_MESSAGES"));
+  const encrypted = createMemo(() => isEncrypted(id));
+  const lacksKey = () => encrypted() && !hasCurrentKey();
+  const can = createMemo(() => hasMessageAccess(channels[id]) && may(channels[id], "SEND_MESSAGES") && !lacksKey());
+  const placeholder = () => {
+    if (small() || inPanel) return encrypted() ? e2ee.shortPlaceholder : composer.short;
+    return (encrypted() ? e2ee : composer).placeholder({ channel: label() });
+  };
   const canAttach = createMemo(() => can() && may(channels[id], "ATTACH_FILES"));
   const canSpeak = () => canAttach() && may(channels[id], "SEND_VOICE_MESSAGES") && !ready();
   const ready = () => text().trim() !== "" || uploadsIn(id).length > 0;
@@ -150,7 +161,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
   const isStacked = () => isCramped() && text() !== "";
   const isActive = () => isPanelActive() === inPanel;
 
-  const canSendGifs = createMemo(() => canAttach() || may(channels[id], "EMBED_LINKS"));
+  const canSendGifs = createMemo(() => !encrypted() && (canAttach() || may(channels[id], "EMBED_LINKS")));
   const hasStickers = createMemo(() => hasStickerPacks() || stickerGuilds(props.channel).length > 0);
   const pickerTabs = () => (["emoji", canSendGifs() && "gifs", hasStickers() && "stickers"] as const).filter((tab) => tab !== false);
   const pick = (tab: PickerTab, anchor: Element) => {
@@ -224,8 +235,10 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
     const action = typedAction();
     if (action) return void run(action);
     if (!validate()) return;
+    if (hasQuestions(id)) return say(sealed.doubt, true);
+    if (encrypted() && rollIn(parsed().content) !== undefined) return say(labels.errors.unavailable({ command: "roll" }), true);
     if (rollIn(parsed().content) === "") setRoller({ character: speech().character });
-    else dispatch({ ...parsed(), unmatched: isListCurrent() || speech().byPrefix ? undefined : text() }, true);
+    else dispatch({ ...parsed(), unmatched: isListCurrent() || speech().byPrefix || encrypted() ? undefined : text() }, true);
     write("");
     typed = 0;
   };
@@ -264,10 +277,10 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
     const items: MenuItem[] = [];
     if (canAttach()) items.push({ text: labels.upload, icon: "clip", run: () => chooseFiles(picker) });
     if (left() < 0 && canAttachMore(props.channel)) items.push({ text: labels.textAsFile, icon: "note", run: textToFile });
-    if (may(channels[id], "SEND_POLLS")) {
+    if (may(channels[id], "SEND_POLLS") && !encrypted()) {
       items.push({ text: words.createPoll, icon: "poll", run: () => openDialog({ kind: "poll", channelId: id }) });
     }
-    items.push({ text: labels.rollDice, icon: "dice", run: () => setRoller({ character: speech().character }) });
+    if (!encrypted()) items.push({ text: labels.rollDice, icon: "dice", run: () => setRoller({ character: speech().character }) });
     if (canPlan() && narrow()) items.push({ text: composer.later, icon: "clock", run: planText });
     return items;
   };
@@ -285,6 +298,11 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
         </Suspense>
       </Show>
       <PublicNotice channel={props.channel} />
+      <Show when={encrypted()}>
+        <Suspense>
+          <SendingChecks channelId={id} canSend={can()} />
+        </Suspense>
+      </Show>
       <Show when={reply()}>
         <Replying guildId={guildId()} channelId={id} />
       </Show>
@@ -302,7 +320,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
           />
         </Suspense>
       </Show>
-      <Show when={can()} fallback={<Closed channel={props.channel} label={label()} text={text()} />}>
+      <Show when={can()} fallback={!lacksKey() && <Closed channel={props.channel} label={label()} text={text()} />}>
         <Show when={speech().character}>
           <Suspense>
             <SpeakerLine channelId={id} speech={speech()} />
@@ -345,7 +363,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
             aria-haspopup="menu"
             onClick={(event) => setMenuAt(below(event.currentTarget))}
           />
-          <Show when={hasCharacters()}>
+          <Show when={hasCharacters() && !encrypted()}>
             <Suspense>
               <SpeakerButton channelId={id} speech={speech()} />
             </Suspense>
@@ -363,7 +381,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
             emojiLabel={composer.emoji}
             attributes={{
               "data-composer": "",
-              placeholder: small() || inPanel ? composer.short : composer.placeholder({ channel: label() }),
+              placeholder: placeholder(),
               "aria-label": composer.placeholder({ channel: label() }),
               "aria-controls": commandHooks()?.highlighted() && "choices",
               "aria-activedescendant": commandHooks()?.highlighted(),

@@ -6,6 +6,7 @@ import { may, mayIn } from "../../../store/guilds/channels.ts";
 import { myId } from "../../../store/users/session.ts";
 import { isEditable } from "../messageMenu.ts";
 import { isGuestPage } from "../../../core/shell/storage.ts";
+import { isEncrypted } from "../../../store/e2ee/keys.ts";
 
 /** Default messages and replies. */
 const WRITTEN_TYPES = [0, 19];
@@ -13,6 +14,7 @@ const WRITTEN_TYPES = [0, 19];
 export function isAvailable(command: BuiltinCommand, channel: Channel): boolean {
   if (command === "nick") return Boolean(channel.guild_id) && mayIn(channel.guild_id, "CHANGE_NICKNAME");
   if (command === "thread") return channel.type === ChannelType.TEXT && may(channel, "CREATE_PUBLIC_THREADS");
+  if (command === "roll") return !isEncrypted(channel.id);
   if (command === "ban") return mayIn(channel.guild_id, "BAN_MEMBERS");
   if (command === "kick") return mayIn(channel.guild_id, "KICK_MEMBERS");
   if (command === "timeout") return mayIn(channel.guild_id, "MODERATE_MEMBERS");

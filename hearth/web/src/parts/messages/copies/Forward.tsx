@@ -153,7 +153,7 @@ export function Forward(props: { messages: Message[]; onDone?: () => void; onClo
           )}
         </For>
       </div>
-      <Places files={messages.some(hasFiles)} chosen={ids()} onChoose={toggle} />
+      <Places plain files={messages.some(hasFiles)} chosen={ids()} onChoose={toggle} />
       <For each={chosen()}>{(channel) => <PublicNotice channel={channel} />}</For>
       <EditorField
         ref={(model) => (editor = model)}

@@ -1,10 +1,11 @@
 // Surrounds every GIF: adds the star, and decides when the GIF plays.
-import { type Accessor, createSignal, type JSX, Show, Suspense, untrack } from "solid-js";
+import { type Accessor, createSignal, type JSX, Show, Suspense, untrack, useContext } from "solid-js";
 import { lazy } from "../../../ui/loading/lazy.ts";
 import type { Gif } from "../../../core/messages/gifs/gif.ts";
 import { gifs as text } from "../../../i18n/gifs.ts";
 import { autoplaysGifs } from "./autoplay.ts";
 import styles from "./GifFrame.module.css";
+import { MessageContext } from "../playback/slot.ts";
 
 const FavoriteButton = lazy(() => import("./FavoriteButton.tsx"));
 
@@ -18,6 +19,7 @@ interface Props {
 }
 
 export function GifFrame(props: Props): JSX.Element {
+  const message = useContext(MessageContext);
   const [hovered, setHovered] = createSignal(false);
   const [started, setStarted] = createSignal(false);
   const paused = () => Boolean(props.gif) && !(autoplaysGifs() || hovered() || started());
@@ -44,9 +46,12 @@ export function GifFrame(props: Props): JSX.Element {
               {text.gif}
             </button>
           </Show>
-          <Suspense>
-            <FavoriteButton gif={gif()} tabindex={props.tabindex} />
-          </Suspense>
+          {/* The server stores favorites, so it would learn the GIF. */}
+          <Show when={!message()?.sealed}>
+            <Suspense>
+              <FavoriteButton gif={gif()} tabindex={props.tabindex} />
+            </Suspense>
+          </Show>
         </div>
       )}
     </Show>

@@ -20,6 +20,7 @@ import { onDeleted } from "../onDeleted.ts";
 import { allows, choose, setChosen } from "./choose.ts";
 import { askToDelete, removeWithUndo } from "./remove.ts";
 import styles from "./Selection.module.css";
+import { isEncrypted } from "../../../store/e2ee/keys.ts";
 
 function messageAt(element: Element | null): Message | undefined {
   return messages[element?.closest<HTMLElement>("[data-message-id]")?.dataset.messageId ?? ""];
@@ -98,9 +99,11 @@ export default function SelectionBar(props: { channelId: Id }): JSX.Element {
       <b class="cut grow" role="status">
         {words.count({ count: selected().length })}
       </b>
-      <Button icon="forward" disabled={!forwardable().length} onClick={forward}>
-        {messageWords.forward}
-      </Button>
+      <Show when={!isEncrypted(channelId)}>
+        <Button icon="forward" disabled={!forwardable().length} onClick={forward}>
+          {messageWords.forward}
+        </Button>
+      </Show>
       <Show when={channels[channelId]?.guild_id && may(channels[channelId], "MANAGE_MESSAGES")}>
         <Button icon="move" disabled={!movable().length} onClick={move}>
           {messageWords.move}

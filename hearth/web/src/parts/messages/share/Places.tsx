@@ -9,12 +9,15 @@ import { channelIcon } from "../../guilds/channels/ChannelTree.tsx";
 import { PrivateFace } from "../../users/Face.tsx";
 import { listPlaces, rankDestinations } from "../../shell/keyboard/destinations.ts";
 import styles from "./Share.module.css";
+import { isEncrypted } from "../../../store/e2ee/keys.ts";
 
 const text = app.share;
 
 interface Props {
   /** Lists only channels that take files. */
   files?: boolean;
+  /** Leaves out encrypted conversations. */
+  plain?: boolean;
   /** Decides what is listed, in place of the right to write. */
   takes?: (channel: Channel) => boolean;
   label?: string;
@@ -29,7 +32,7 @@ interface Props {
 export function Places(props: Props): JSX.Element {
   const [query, setQuery] = createSignal("");
   const takes = (one: Channel) => isWritten(one) && hasMessageAccess(one) && may(one, "SEND_MESSAGES") && (!props.files || may(one, "ATTACH_FILES"));
-  const destinations = createMemo(() => listPlaces().filter(({ channel }) => channel && (props.takes ?? takes)(channel)));
+  const destinations = createMemo(() => listPlaces().filter(({ channel }) => channel && (props.takes ?? takes)(channel) && !(props.plain && isEncrypted(channel.id))));
   const found = createMemo(on([destinations, query], ([all, typed]) => rankDestinations(all, typed, undefined).flatMap(({ channel }) => channel ?? [])));
   const search = (typed: string) => {
     setQuery(typed);

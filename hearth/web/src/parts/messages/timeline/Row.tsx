@@ -1,5 +1,5 @@
 // One row of the timeline: a message, sent or not yet, with the date or the mark "New" above it.
-import { createMemo, type JSX, Show } from "solid-js";
+import { createMemo, type JSX, Show, untrack } from "solid-js";
 import { longDate } from "../../../core/time/time.ts";
 import type { Channel } from "../../../core/api/types.ts";
 import { messages } from "../../../i18n/messages.ts";
@@ -7,6 +7,8 @@ import { Message } from "../Message.tsx";
 import { Pending } from "../Pending.tsx";
 import type { Place } from "./rows.ts";
 import styles from "./Timeline.module.css";
+import { LockedRun } from "../../e2ee/Marks.tsx";
+import { isLocked } from "./places.ts";
 
 export function Row(props: {
   key: string;
@@ -25,9 +27,9 @@ export function Row(props: {
   onJump: (messageId: string) => void;
 }): JSX.Element {
   const { key } = props;
-  const head = () => props.afterGap || props.afterLoss || props.afterMoved || (props.place?.head ?? true);
+  const head = () => props.afterGap || props.afterLoss || props.afterMoved || (props.place?.head ?? !isLocked(key));
   const marks = createMemo(() => Boolean(props.afterGap || props.afterLoss || props.afterMoved || props.place?.fresh || props.place?.day));
-  const one = key.startsWith("~") ? (
+  const one = () => key.startsWith("~") ? (
     <Pending nonce={key.slice(1)} channelId={props.channel.id} head={head()} reachable={props.last} onFocus={props.onFocus} />
   ) : (
     <Message
@@ -40,10 +42,18 @@ export function Row(props: {
       onJump={props.onJump}
     />
   );
+  // Only a DM's rows pay for following their lock.
+  const content = props.channel.guild_id ? (
+    one()
+  ) : (
+    <Show when={isLocked(key)} fallback={untrack(one)}>
+      {props.place && <LockedRun channelId={props.channel.id} reachable={props.last} onFocus={props.onFocus} />}
+    </Show>
+  );
   return (
     <div class={styles.row} classList={{ [styles.head as string]: head() }} data-key={key}>
       {marks() ? <Marks place={props.place} afterGap={props.afterGap} afterLoss={props.afterLoss} afterMoved={props.afterMoved} /> : null}
-      {one}
+      {content}
     </div>
   );
 }

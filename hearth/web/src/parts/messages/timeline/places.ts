@@ -8,6 +8,7 @@ import { outgoingIn } from "../../../store/messages/outbox.ts";
 import { isKeptUnread } from "../../../store/notifications/reads.ts";
 import { myId } from "../../../store/users/session.ts";
 import { type Line, type Place, placeLines } from "./rows.ts";
+import { isEncrypted } from "../../../store/e2ee/keys.ts";
 
 export interface Places {
   /** The first new message, if it is shown. */
@@ -17,6 +18,8 @@ export interface Places {
 }
 
 const groupOf = (character?: Character) => character && `${character.id} ${character.avatar} ${character.name}`;
+
+export const isLocked = (key: string): boolean => messages[key]?.sealed?.status === "locked";
 
 export function rowPlaces(channelId: Id, shown: Accessor<string[]>, newAfter: Accessor<Id | null>): Places {
   /** The facts of messages never change, so each is read once. */
@@ -34,7 +37,7 @@ export function rowPlaces(channelId: Id, shown: Accessor<string[]>, newAfter: Ac
     // A webhook with another name or picture begins a new group.
     const { id, username, avatar } = message.author;
     // A post's answer shows under its first message, which has the post's ID.
-    const alone = message.type !== 0 || Boolean(message.moved) || key === channelId;
+    const alone = message.type !== 0 || Boolean(message.moved ?? message.encryption) || key === channelId;
     return { key, author: isWebhook(message.author) ? `${id} ${avatar} ${username}` : id, character: groupOf(message.character), at, day: dayOf(at), alone };
   };
   const places = createMemo<Map<string, Place>>((before) => {
@@ -44,7 +47,10 @@ export function rowPlaces(channelId: Id, shown: Accessor<string[]>, newAfter: Ac
       if (line) next.set(key, line);
     }
     lines = next;
-    return placeLines([...next.values()], newAfter(), isKeptUnread(channelId) ? "" : myId(), before);
+    // An older key can unlock a message later.
+    const withLock = (line: Line) => ({ ...line, locked: isLocked(line.key) });
+    const all = isEncrypted(channelId) ? [...next.values()].map(withLock) : [...next.values()];
+    return placeLines(all, newAfter(), isKeptUnread(channelId) ? "" : myId(), before);
   });
   const rows = new Map<string, (place: Place | undefined) => void>();
   createComputed<Map<string, Place>>((before) => {

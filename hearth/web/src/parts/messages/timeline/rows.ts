@@ -13,6 +13,8 @@ export interface Line {
   day: number;
   /** Whether it never joins a group, as system messages and replies. */
   alone: boolean;
+  /** Whether this device can't open it. */
+  locked?: boolean;
 }
 
 export interface Place {
@@ -29,6 +31,8 @@ const GROUP_MS = 7 * 60_000;
 /**
  * Return the place of each line. `newAfter` is the last message that was read; null marks nothing as new.
  *
+ * A run of locked lines has one place, that of its first line.
+ *
  * A line whose place is the same as in `before` keeps that object, so that its row has nothing to do.
  */
 export function placeLines(lines: Line[], newAfter: Id | null, me: Id, before?: Map<string, Place>): Map<string, Place> {
@@ -36,12 +40,13 @@ export function placeLines(lines: Line[], newAfter: Id | null, me: Id, before?: 
   let last: Line | undefined;
   let marked = newAfter === null;
   for (const line of lines) {
+    if (line.locked && last?.locked) continue;
     const day = last?.day === line.day ? null : line.day;
     const pending = line.key.startsWith("~");
     const fresh = !marked && !pending && line.author !== me && compare(line.key, newAfter as Id) > 0;
     if (fresh) marked = true;
     const joins =
-      last !== undefined && last.author === line.author && last.character === line.character && line.at - last.at < GROUP_MS && !last.alone && !line.alone;
+      last !== undefined && last.author === line.author && last.character === line.character && line.at - last.at < GROUP_MS && !last.alone && !line.alone && !last.locked;
     const head = !joins || day !== null || fresh;
     const old = before?.get(line.key);
     places.set(line.key, old && old.head === head && old.day === day && old.fresh === fresh ? old : { head, day, fresh });

@@ -26,6 +26,7 @@ import { unreadNews } from "./unread.ts";
 import { timelines } from "./controls.ts";
 import { isCatchingUp } from "../../../store/notifications/catchUp.ts";
 import { followMove } from "../moves/follow.ts";
+import { isLocked } from "./places.ts";
 
 /** Rows that one frame makes at each end, before another frame shows them. */
 const MADE = 5;
@@ -92,8 +93,10 @@ export function createVisit(opened: Channel, { list, setList, made, shown, first
   const trouble = () => isOnline() && failure();
   const [marked, setMarked] = createSignal<string | null>(null);
   const [active, setActive] = createSignal<string | null>(null);
+  /** A run of locked messages shows only its first row. */
+  const isStop = (key: string, index: number, all: string[]) => !isLocked(key) || !isLocked(all[index - 1] ?? "");
   // Tab stops at the message that had the focus last. If it is gone, Tab stops at the newest one.
-  const stop = createMemo(() => (shown().includes(active() ?? "") ? active() : shown().at(-1)));
+  const stop = createMemo(() => (shown().includes(active() ?? "") ? active() : shown().findLast(isStop)));
   const news = unreadNews(id, newAfter);
   const unseen = createMemo(() => hasUnread(channels[id] ?? opened));
   const newest = createMemo(() => newestIn(channels[id] ?? opened));
@@ -472,11 +475,12 @@ export function createVisit(opened: Channel, { list, setList, made, shown, first
   const release = () => anchor.release();
   const move = (event: KeyboardEvent) => {
     release();
-    const at = shown().indexOf(active() ?? shown().at(-1) ?? "");
+    const stops = shown().filter(isStop);
+    const at = stops.indexOf(active() ?? stops.at(-1) ?? "");
     const to = event.key === "ArrowUp" ? at - 1 : event.key === "ArrowDown" ? at + 1 : -1;
-    if (!(event.target as HTMLElement).matches("article") || to < 0 || to >= shown().length) return;
+    if (!(event.target as HTMLElement).matches("article") || to < 0 || to >= stops.length) return;
     event.preventDefault();
-    rowOf(shown()[to] as string)
+    rowOf(stops[to] as string)
       ?.querySelector<HTMLElement>("article")
       ?.focus();
   };

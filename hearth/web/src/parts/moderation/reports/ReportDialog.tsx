@@ -15,6 +15,7 @@ import { say } from "../../../ui/toast.tsx";
 import { plainText } from "../../messages/markup/plainText.ts";
 import styles from "./cases.module.css";
 import { isMessageGated } from "../../../store/moderation/ageGate.ts";
+import { e2ee } from "../../../i18n/e2ee.ts";
 
 const text = cases.report;
 
@@ -34,7 +35,7 @@ export function ReportDialog(props: { guildId?: Id; userId: Id; message?: Messag
   return (
     <Dialog
       title={words.title({ name })}
-      intro={props.guildId ? words.intro : safety.report.intro}
+      intro={props.message?.sealed ? e2ee.report : props.guildId ? words.intro : safety.report.intro}
       cancel={!unread()}
       onClose={props.onClose}
       onSubmit={() => category() && void form.send()}
