@@ -10,6 +10,14 @@ from hearth.runtime.scopes import HumanScope
 from hearth.runtime.settings import RuntimeSettings
 
 
+class FileLimitsObject(Struct, kw_only=True):
+    """The limits of attachments. Only a client can apply them to the files that it encrypts."""
+
+    max_bytes: int
+    allowed: tuple[str, ...]
+    denied: tuple[str, ...]
+
+
 class ServerConfigObject(Struct, kw_only=True):
     """The operator's settings that clients follow. A user's READY has them as `server_config`."""
 
@@ -17,6 +25,7 @@ class ServerConfigObject(Struct, kw_only=True):
     direct_gifs: DirectGifsObject | None
     limits: ContentLimits
     identity: ServerIdentity
+    files: FileLimitsObject | None = None
     public_archive: bool = False
     guild_creators: str = "everyone"
     has_sso: bool = False
@@ -27,11 +36,15 @@ class ServerConfigObject(Struct, kw_only=True):
 
 def server_config_object(settings: RuntimeSettings) -> ServerConfigObject:
     """Return the settings that every user may read."""
+    media = settings.media
     return ServerConfigObject(
         gif_provider=settings.gif_provider,
         direct_gifs=settings.direct_gifs,
         limits=settings.limits,
         identity=settings.identity,
+        files=FileLimitsObject(
+            max_bytes=media.file_bytes, allowed=media.allowed, denied=media.denied
+        ),
         public_archive=settings.public_archive,
         guild_creators=settings.guild_creators,
         has_sso=settings.has_sso,

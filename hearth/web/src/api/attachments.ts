@@ -1,5 +1,5 @@
 // Requests for attachments that an image or a player cannot make by itself.
-import { linkTimeout } from "../core/api/link.ts";
+import { linkTimeout, onLink } from "../core/api/link.ts";
 import { sendRepeatable } from "./interruption.ts";
 import { requireOwn } from "./proxy.ts";
 
@@ -9,6 +9,7 @@ export type FileStatus = "ok" | "gone" | "loadFailed" | "damaged" | "tooLarge";
 
 /** Ask whether the server can deliver a file or its preview, without downloading it. */
 export async function fileStatus(url: string): Promise<FileStatus> {
+  if (url.startsWith("blob:")) return "ok";
   const send = async () =>
     requireOwn(await fetch(url, { method: "HEAD", redirect: "manual", signal: linkTimeout(TIMEOUT_MS) }), "HEAD");
   const response = await sendRepeatable(send).catch(() => null);
@@ -36,4 +37,36 @@ export async function readStart(url: string, maxBytes: number): Promise<Uint8Arr
   }
   if (response.status !== 206) await reader.cancel();
   return bytes.subarray(0, length);
+}
+
+/** Return a whole attachment, or the reason why not. It's "altered" if it has more than `maxBytes`. */
+export async function download(
+  url: string,
+  maxBytes: number,
+  signal: AbortSignal,
+  onProgress: (share: number) => void,
+): Promise<Blob | "gone" | "loadFailed" | "altered"> {
+  let loadedBytes = 0;
+  const counter = new TransformStream<Uint8Array, Uint8Array>({
+    transform(chunk, controller) {
+      loadedBytes += chunk.length;
+      if (loadedBytes > maxBytes) throw new RangeError();
+      onProgress(loadedBytes / maxBytes);
+      controller.enqueue(chunk);
+    },
+  });
+  // A download on a dead connection would never end.
+  const dead = new AbortController();
+  const unsubscribe = onLink("dead", () => dead.abort());
+  try {
+    // With this quality, the server sends the bytes itself. The page may not read from a bucket.
+    const init = { redirect: "manual", signal: AbortSignal.any([signal, dead.signal]) } as const;
+    const response = await requireOwn(await fetch(`${url}&quality=preview`, init));
+    if (!response.ok || !response.body) return response.status === 404 ? "gone" : "loadFailed";
+    return await new Response(response.body.pipeThrough(counter)).blob();
+  } catch {
+    return loadedBytes > maxBytes ? "altered" : "loadFailed";
+  } finally {
+    unsubscribe();
+  }
 }

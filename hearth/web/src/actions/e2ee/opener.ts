@@ -33,12 +33,17 @@ function discard(): void {
   for (const finish of waiting.values()) finish(null);
 }
 
+export function createWorker(): Worker {
+  policy ??= (globalThis.window?.trustedTypes?.createPolicy("hearth-e2ee", rules) as typeof rules | undefined) ?? rules;
+  return new Worker(policy.createScriptURL(workerUrl), { type: "module" });
+}
+
 /** Start the worker, so that it loads while a request is on its way. */
 export function startOpener(): Worker {
   if (worker) return worker;
-  policy ??= (globalThis.window?.trustedTypes?.createPolicy("hearth-e2ee", rules) as typeof rules | undefined) ?? rules;
-  worker = new Worker(policy.createScriptURL(workerUrl), { type: "module" });
-  worker.onmessage = ({ data }: MessageEvent<{ number: number; results: Sealed[] | null }>) => waiting.get(data.number)?.(data.results);
+  worker = createWorker();
+  worker.onmessage = ({ data }: MessageEvent<{ number: number; results: Sealed[] | null }>) =>
+    waiting.get(data.number)?.(data.results);
   worker.onerror = discard;
   return worker;
 }

@@ -213,6 +213,8 @@ export const sent = (one: Upload): SentFile => ({
   filename: one.spoiler ? `SPOILER_${one.filename}` : one.filename,
   description: one.description || undefined,
   spoken: one.spoken,
+  sealed: one.sealed,
+  uploadedPreview: one.uploadedPreview,
 });
 
 /** Return a file of a message as it was in the composer. */
@@ -224,6 +226,9 @@ const unsent = (file: SentFile, channelId: Id): Upload => ({
   progress: 1,
   state: "there",
   uploaded: file.uploaded,
+  uploadedPreview: file.uploadedPreview,
+  sealed: file.sealed,
+  isEncrypted: Boolean(file.sealed),
   description: file.description ?? "",
   spoiler: file.filename.startsWith("SPOILER_"),
 });
@@ -335,6 +340,9 @@ export function attachmentsOf(files: SentFile[]): Record<string, unknown>[] {
     description: file.description,
     duration_secs: file.spoken?.seconds,
     waveform: file.spoken?.waveform,
+    // These stay on the device: `sealFiles` takes them out.
+    sealed: file.sealed,
+    uploaded_preview: file.uploadedPreview,
   }));
 }
 

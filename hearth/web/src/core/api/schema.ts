@@ -392,6 +392,8 @@ export type FieldObject = { field_type: string; label: string; description: stri
 
 export type FileDisplay = { id?: number | null; file: UnfurledMedia; spoiler?: boolean | null; type: 13 };
 
+export type FileLimitsObject = { max_bytes: number; allowed: Array<string>; denied: Array<string> };
+
 export type FileUpload = { id?: number | null; custom_id: string; min_values?: number | null; max_values?: number | null; required?: boolean | null; file_types?: unknown; type: 19 };
 
 export type FiledReportObject = { id: string; guild_id: string | null; created_at: string; state: string; answer: string; decided_at: string | null; guild_name: string; names: Array<string>; message_id: string | null; category: string; comment: string; seen: boolean; has_reader: boolean };
@@ -1074,7 +1076,7 @@ export type SendError = { code: number; message: string };
 
 export type Separator = { id?: number | null; spacing?: 1 | 2 | null; divider?: boolean | null; type: 14 };
 
-export type ServerConfigObject = { gif_provider: string | null; direct_gifs: DirectGifsObject | null; limits: ContentLimits; identity: ServerIdentity; public_archive: boolean; guild_creators: string; has_sso: boolean; public_url: string | null; guest_links: boolean; encrypted_dms: boolean };
+export type ServerConfigObject = { gif_provider: string | null; direct_gifs: DirectGifsObject | null; limits: ContentLimits; identity: ServerIdentity; files: FileLimitsObject | null; public_archive: boolean; guild_creators: string; has_sso: boolean; public_url: string | null; guest_links: boolean; encrypted_dms: boolean };
 
 export type ServerIdentity = { name: string; icon: string | null; privacy_url: string | null; terms_url: string | null; legal_notice_url: string | null };
 

@@ -1,16 +1,20 @@
 // The files of encrypted messages: the entries that an author signs, and the attachments that a reader makes of them.
+import type { FileLimitsObject } from "../api/schema.ts";
 import type { Attachment, Id } from "../api/types.ts";
 import { IS_SPOILER } from "../messages/media/files.ts";
 
-export const OPAQUE_TYPE = "application/octet-stream";
-export const MAX_FILES = 10;
+const OPAQUE_TYPE = "application/octet-stream";
+const MAX_FILES = 10;
 
 /** A blob URL has the page's origin, so only types that can't run code keep their name. */
-const INLINE_TYPE = /^(image\/(png|jpeg|gif|webp|avif)|video\/(mp4|webm|ogg|quicktime)|audio\/(mpeg|mp4|aac|ogg|webm|flac|(x-)?wav|x-m4a))$/;
+const INLINE_TYPE =
+  /^(image\/(png|jpeg|gif|webp|avif)|video\/(mp4|webm|ogg|quicktime)|audio\/(mpeg|mp4|aac|ogg|webm|flac|(x-)?wav|x-m4a))$/;
 /** Separators of paths, and characters that are invisible or reverse an ending. */
 const MISLEADING = /[/\\\p{Cc}\u202a-\u202e\u2066-\u2069]/gu;
 const MAX_SIDE = 65_535;
 const MAX_SECONDS = 86_400;
+/** The size up to which a file loads without a tap. */
+const SMALL_BYTES = 3 << 20;
 const SPOILER = /^SPOILER_/;
 
 /** An age file on the server. */
@@ -39,10 +43,12 @@ export interface SealedFile {
   preview?: AgeFile;
 }
 
+export type FilePart = "original" | "preview";
+
 /** A signed entry, and the server's attachments for it. The server may have withheld or deleted those. */
 export interface OpenedFile {
   entry: SealedFile;
-  stored: Partial<Record<"original" | "preview", { id: Id; url: string }>>;
+  stored: Partial<Record<FilePart, { id: Id; url: string }>>;
 }
 
 /** An attachment of a plain request: an upload with its `sealed` entry, or the ID of one that stays. */
@@ -66,6 +72,26 @@ export interface OpaqueAttachment {
 
 export class UnencryptedFile extends Error {}
 
+export const isSmall = (entry: SealedFile): boolean => entry.size <= SMALL_BYTES;
+
+/** Return the most that a download may take, so that a wrong size can't make a large file load unasked. */
+export function maxCiphertextBytes(entry: SealedFile, part: FilePart): number {
+  // age adds a header, and 16 bytes to every 64 KiB.
+  return (part === "preview" ? SMALL_BYTES : entry.size) * 1.001 + 1024;
+}
+
+/** Apply the operator's type limits, as the server's `MediaLimits.allows` does. */
+export function isAllowedType(file: { name: string; type: string }, { allowed, denied }: FileLimitsObject): boolean {
+  const name = file.name
+    .normalize("NFKC")
+    .toLowerCase()
+    .replace(/[. ]+$/, "");
+  const type = file.type || OPAQUE_TYPE;
+  const matches = (pattern: string) =>
+    pattern.startsWith(".") ? name.endsWith(pattern) : [type, `${type.split("/")[0]}/*`].includes(pattern);
+  return !denied.some(matches) && (!allowed.length || allowed.some(matches));
+}
+
 /** Return the type under which decrypted bytes may enter the page. */
 export function inlineType(type: string): string {
   const essence = type.split(";")[0]?.trim().toLowerCase() ?? "";
@@ -77,7 +103,10 @@ export function inlineType(type: string): string {
  *
  * An edit passes the message's opened attachments as `current`. Without `requested`, they all stay.
  */
-export function sealFiles(requested: RequestedFile[] | undefined, current: Attachment[] = []): { files: SealedFile[]; attachments: OpaqueAttachment[] } {
+export function sealFiles(
+  requested: RequestedFile[] | undefined,
+  current: Attachment[] = [],
+): { files: SealedFile[]; attachments: OpaqueAttachment[] } {
   const files: SealedFile[] = [];
   const attachments: OpaqueAttachment[] = [];
   const addUpload = (file: AgeFile, uploaded: string) =>
@@ -93,7 +122,13 @@ export function sealFiles(requested: RequestedFile[] | undefined, current: Attac
       attachments.push(...Object.values(stored).map(({ id }) => ({ id })));
     } else if (sealed && uploaded) {
       const spoiler = SPOILER.test(file.filename ?? "");
-      files.push({ ...sealed, spoiler, description: description || undefined, waveform: file.waveform, seconds: file.duration_secs });
+      files.push({
+        ...sealed,
+        spoiler,
+        description: description || undefined,
+        waveform: file.waveform,
+        seconds: file.duration_secs,
+      });
       addUpload(sealed.original, uploaded);
       if (sealed.preview && file.uploaded_preview) addUpload(sealed.preview, file.uploaded_preview);
     } else {
@@ -105,7 +140,8 @@ export function sealFiles(requested: RequestedFile[] | undefined, current: Attac
 
 const fieldsOf = (value: unknown) => (value ?? {}) as Record<string, unknown>;
 const matching = (value: unknown, pattern: RegExp) => (typeof value === "string" && pattern.test(value) ? value : undefined);
-const between = (value: unknown, min: number, max: number) => (typeof value === "number" && value >= min && value <= max ? value : undefined);
+const between = (value: unknown, min: number, max: number) =>
+  typeof value === "number" && value >= min && value <= max ? value : undefined;
 
 function readAgeFile(value: unknown): AgeFile | undefined {
   const fields = fieldsOf(value);

@@ -45,7 +45,7 @@ function roleMenuItem(message: Message, of: Channel): MenuItem | false {
 /** Return the menu of a message; a picker opens beside `row`. */
 export function menuOf(message: Message, of: Channel, row: Element, pressed?: Element, canUndo = false): MenuItem[] {
   const can = actionsOf(message, of);
-  const copying = [...albumItems(message), ...imageItems(row, pressed)];
+  const copying = [...albumItems(message), ...imageItems(message, row, pressed)];
   if (textOf(message))
     copying.push({ text: words.copyText, icon: "copy", run: () => void copyWire(textOf(message), of.guild_id) });
   if (isEphemeral(message))

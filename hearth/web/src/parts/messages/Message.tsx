@@ -53,7 +53,7 @@ interface Place {
 
 /** Whether the browser's own menu fits better. An image or a GIF may be all there is to press, so it takes Shift. */
 function browsersOwn(event: MouseEvent): boolean {
-  const element = (event.target as Element).closest("a, textarea, video, audio");
+  const element = (event.target as Element).closest("a:not([href='#']), textarea, video, audio");
   if (element?.matches("a[data-image], a:has(video), video:not([controls])")) return event.shiftKey && event.button === 2;
   return element !== null && !(touched(event) && element.matches("a:has(img)"));
 }

@@ -3,6 +3,7 @@ import { call } from "../../actions/voice/voice.ts";
 import { type Channel, ChannelType } from "../../core/api/types.ts";
 import { hasThreads, isForum, isThread } from "../../core/threads/threads.ts";
 import { call as callText } from "../../i18n/call.ts";
+import { isEncrypted } from "../../store/e2ee/keys.ts";
 import { gallery } from "../../i18n/gallery.ts";
 import { messages } from "../../i18n/messages.ts";
 import { people } from "../../i18n/people.ts";
@@ -87,7 +88,8 @@ export function headerCommands(channel: Channel | undefined): HeaderCommand[] {
   if (hasThreads(channel)) commands.push(panelCommand(Rank.COMMON, "thread", threadLinks.list, "threads"));
   add(Rank.RARE, "bell", shell.notifications, () => openDialog({ kind: "notify", guildId, channelId }));
   if (!isForum(channel)) commands.push(panelCommand(Rank.COMMON, "pin", text.pins, "pins"));
-  commands.push(panelCommand(Rank.RARE, "picture", gallery.title, "media"));
+  // Only the server could list the files, and it can't tell encrypted ones apart.
+  if (!isEncrypted(channelId)) commands.push(panelCommand(Rank.RARE, "picture", gallery.title, "media"));
   commands.push(...inbox);
   if (isPrivate(channel)) add(Rank.RARE, "userAdd", people.group.add, () => openDialog({ kind: "people", channelId }));
   if (type === ChannelType.GROUP_DM) add(Rank.COMMON, "gear", text.group, () => openDialog({ kind: "group", channelId }));

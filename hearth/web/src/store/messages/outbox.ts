@@ -5,6 +5,7 @@ import type { Character, Id, Message, StickerItem } from "../../core/api/types.t
 import { composer } from "../../i18n/composer.ts";
 import type { Reducers } from "../events.ts";
 import { keep, read, readAll, watchOtherTabs } from "../shell/kept.ts";
+import type { SealedFile } from "../../core/e2ee/files.ts";
 import { myId } from "../users/session.ts";
 import { editedTextsIn } from "./edits.ts";
 import { dropUpload, hasUploads, leaveUploads, restoreUploads, uploadsIn, uploadsOf } from "./uploads.ts";
@@ -17,6 +18,9 @@ export interface SentFile {
   description?: string;
   /** Length and waveform of a voice message. */
   spoken?: { seconds: number; waveform: string };
+  /** For an encrypted conversation. */
+  sealed?: SealedFile;
+  uploadedPreview?: string;
 }
 
 export interface Outgoing {

@@ -2,6 +2,7 @@
 import { createStore, produce } from "solid-js/store";
 import { makeNonce, nonceMs } from "../../core/api/snowflake.ts";
 import type { Id } from "../../core/api/types.ts";
+import type { SealedFile } from "../../core/e2ee/files.ts";
 import { deviceNow } from "../../core/time/serverClock.ts";
 import { keep, read, readAll, watchOtherTabs } from "../shell/kept.ts";
 import { sawNotice } from "../community/notice.ts";
@@ -31,6 +32,12 @@ export interface Upload {
   mayScale?: boolean;
   /** The key of the scaled copy that is sent instead. */
   scaledKey?: string;
+  /** Whether it's for an encrypted conversation. Then only ciphertext is uploaded. */
+  isEncrypted?: boolean;
+  sealed?: SealedFile;
+  /** The key of the stored ciphertext, and the offset of the preview's part. */
+  ciphertext?: { key: string; previewAt: number };
+  uploadedPreview?: string;
   /** Length and waveform of a voice message. */
   spoken?: { seconds: number; waveform: string };
   description: string;
@@ -67,6 +74,7 @@ export function dropUpload(key: string): void {
   const gone = uploads.find((one) => one.key === key);
   if (gone?.preview) URL.revokeObjectURL(gone.preview);
   if (gone?.scaledKey) void dropFile(gone.scaledKey);
+  if (gone?.ciphertext) void dropFile(gone.ciphertext.key);
   void dropFile(key);
   setUploads((all) => all.filter((one) => one.key !== key));
   remember();
@@ -194,7 +202,7 @@ export function hasUploads(userId: Id, nonce: string): boolean {
 /** Return whether a stored file belongs to a queued message of any tab. */
 export function isQueuedFile(key: string): boolean {
   const all = Object.values(readAll<Upload[]>("uploads.")).flat();
-  return all.some((one) => one.nonce && (one.key === key || one.scaledKey === key));
+  return all.some((one) => one.nonce && [one.key, one.scaledKey, one.ciphertext?.key].includes(key));
 }
 
 /** Forget all files, because the person logged out here. */

@@ -6,6 +6,7 @@ import { updateIdentity } from "./identity.ts";
 
 /** These fill in for the offline copy. */
 const DEFAULTS: Omit<ServerConfigObject, "identity"> = {
+  files: null,
   gif_provider: null,
   direct_gifs: null,
   public_archive: false,

@@ -19,6 +19,7 @@ import { EarlySearch } from "../../parts/messages/search/EarlySearch.tsx";
 import { showHints, Under } from "../../parts/shell/Under.tsx";
 import { ViewerHost } from "../../parts/messages/media/ViewerHost.tsx";
 import { channels, isPrivate, isVoice, isWritten, mayIn, signedName } from "../../store/guilds/channels.ts";
+import { isEncrypted } from "../../store/e2ee/keys.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
 import { chatting, draggedPane, homeTab, pane, panel, place, setChatting, setPane, setPanel, setPlace } from "../../store/shell/place.ts";
 import { membersOpen, places, setPlaces } from "../../store/shell/prefs.ts";
@@ -234,7 +235,7 @@ export default function Shell(): JSX.Element {
           </div>
         )}
       </Show>
-      <Show when={panel() === "media" && channel()} keyed>
+      <Show when={panel() === "media" && !isEncrypted(channel()?.id ?? "") && channel()} keyed>
         {(one) => (
           <div class={styles.panel} data-page-name="panel" data-region>
             <Suspense fallback={<Placeholder />}>

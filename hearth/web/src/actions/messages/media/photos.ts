@@ -25,14 +25,14 @@ type Queue = "scaling" | "thumbnails";
 const queues: Record<Queue, Promise<unknown>> = { scaling: Promise.resolve(), thumbnails: Promise.resolve() };
 
 /** Decode one photo at a time, because ten at once exhaust a phone's memory. A failure returns nothing. */
-function enqueue<T>(queue: Queue, work: () => Promise<T>): Promise<T | undefined> {
+export function enqueue<T>(queue: Queue, work: () => Promise<T>): Promise<T | undefined> {
   const result = queues[queue].then(work).catch(() => undefined);
   queues[queue] = result;
   return result;
 }
 
 /** Use a file as an element, which applies the orientation and the color profile. Only drawing it decodes its pixels. */
-async function withImage<T>(file: File, use: (image: HTMLImageElement) => T | Promise<T>): Promise<T> {
+export async function withImage<T>(file: Blob, use: (image: HTMLImageElement) => T | Promise<T>): Promise<T> {
   const image = new Image();
   const url = URL.createObjectURL(file);
   try {
@@ -48,7 +48,7 @@ async function withImage<T>(file: File, use: (image: HTMLImageElement) => T | Pr
   }
 }
 
-async function readHeader(file: File): Promise<PhotoHeader | null> {
+export async function readHeader(file: File): Promise<PhotoHeader | null> {
   return readPhotoHeader(new Uint8Array(await file.slice(0, HEADER_BYTES).arrayBuffer()), file.name);
 }
 
@@ -63,7 +63,7 @@ export async function isScalable(file: File): Promise<boolean> {
 }
 
 /** Browsers that resist fingerprinting export a blank or striped canvas. Faint noise does no harm. */
-function canReadCanvas(): boolean {
+export function canReadCanvas(): boolean {
   const color = [40, 120, 200, 255];
   const context = document.createElement("canvas").getContext("2d");
   if (!context) return false;
@@ -89,11 +89,12 @@ export function scalePhoto(file: File, signal: AbortSignal): Promise<File | unde
   });
 }
 
-async function encode(
+export async function encode(
   image: HTMLImageElement,
   size: Size,
   colorSpace: PredefinedColorSpace,
   quality: number,
+  type = "image/jpeg",
 ): Promise<Blob | null> {
   const canvas = Object.assign(document.createElement("canvas"), size);
   try {
@@ -104,8 +105,9 @@ async function encode(
     context.drawImage(image, 0, 0, size.width, size.height);
     // Without enough memory, or past the end of a damaged file, browsers draw nothing and report no error.
     const isDrawn = (x: number, y: number) => (context.getImageData(x, y, 1, 1).data[3] ?? 0) > 127;
-    if (!isDrawn(1, 1) || !isDrawn(size.width - 2, size.height - 2)) return null;
-    return await new Promise((resolve) => canvas.toBlob(resolve, "image/jpeg", quality));
+    const isCheckable = type === "image/jpeg" && Math.min(size.width, size.height) > 1;
+    if (isCheckable && !(isDrawn(1, 1) && isDrawn(size.width - 2, size.height - 2))) return null;
+    return await new Promise((resolve) => canvas.toBlob(resolve, type, quality));
   } finally {
     // iOS limits the memory of all canvases together, and collects unused ones late.
     canvas.width = 0;

@@ -18,21 +18,29 @@ interface Target {
   upload_filename: string;
 }
 
+/** The field of an upload that has the server's name for a file. */
+type NameField = "uploaded" | "uploadedPreview";
+
 /** Phones and tablets, whose links are often slow and often break. */
 export const isMobile = (): boolean => matchMedia("(pointer: coarse)").matches;
 
 export const isOffline = (): boolean => session.connection !== "ready" || session.isSilent || session.needsProxyLogin;
 
 /** Upload a file, or the rest of it if the server has named it already. Errors have a message for the user. */
-export async function transferFile(upload: Upload, file: File, signal: AbortSignal): Promise<void> {
-  const onProgress = (progress: number) => changeUpload(upload.key, { progress });
+export async function transferFile(
+  upload: Upload,
+  file: File,
+  signal: AbortSignal,
+  field: NameField = "uploaded",
+): Promise<void> {
+  const onProgress = (progress: number) => field === "uploaded" && changeUpload(upload.key, { progress });
   const transfer: Transfer = { file, signal, offset: 0, stalls: 0, onProgress };
   let failures = 0;
   let furthestOffset = 0;
   for (;;) {
     signal.throwIfAborted();
     try {
-      return await attempt(upload, transfer);
+      return await attempt(upload, field, file.name || "file", transfer);
     } catch (error) {
       if (error instanceof DeadConnection) continue;
       if (!(error instanceof Refusal)) throw error;
@@ -49,22 +57,23 @@ export async function transferFile(upload: Upload, file: File, signal: AbortSign
   }
 }
 
-async function attempt(upload: Upload, transfer: Transfer): Promise<void> {
+async function attempt(upload: Upload, field: NameField, filename: string, transfer: Transfer): Promise<void> {
   const { file, signal } = transfer;
-  if (upload.uploaded) {
+  const uploaded = upload[field];
+  if (uploaded) {
     try {
-      return await resume(upload.uploaded, transfer);
+      return await resume(uploaded, transfer);
     } catch (error) {
       if (!isUnknownUpload(error)) throw error;
     }
   }
-  const body = { files: [{ id: "0", filename: upload.filename, file_size: file.size }] };
+  const body = { files: [{ id: "0", filename, file_size: file.size }] };
   const options = { body, signal, isRepeatable: true };
   const { attachments } = await request<{ attachments: Target[] }>("POST", `/channels/${upload.channel_id}/attachments`, options);
   signal.throwIfAborted();
   const target = attachments[0];
   if (!target) throw new Error(composer.files.noPlace);
-  changeUpload(upload.key, { uploaded: target.upload_filename });
+  changeUpload(upload.key, { [field]: target.upload_filename });
   transfer.offset = 0;
   // A bucket can't resume, so it gets one attempt, and none from a phone.
   if (!isMobile() && (await sendToBucket(target.upload_filename, target.upload_url, transfer))) return;

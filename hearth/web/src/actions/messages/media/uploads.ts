@@ -5,6 +5,7 @@ import { reasonOf } from "../../../core/api/refusal.ts";
 import { makeNonce, nonceMs } from "../../../core/api/snowflake.ts";
 import type { Id } from "../../../core/api/types.ts";
 import { deviceNow } from "../../../core/time/serverClock.ts";
+import { isEncrypted } from "../../../store/e2ee/keys.ts";
 import { dropFile, dropFiles, keepFile, keptFile } from "../../../store/messages/files.ts";
 import {
   addUpload,
@@ -37,6 +38,7 @@ interface Job {
   abort: AbortController;
   original?: File;
   scaled?: File;
+  ciphertext?: File;
 }
 
 const jobs = new Map<string, Job>();
@@ -56,6 +58,11 @@ createRoot(() => {
       }
       for (const upload of restored) startUpload(upload.key);
     });
+  });
+  // The server has seen these files, so their conversation gets new copies.
+  createEffect(() => {
+    const plain = uploads.filter((upload) => !upload.isEncrypted && isEncrypted(upload.channel_id));
+    untrack(() => plain.forEach((upload) => startUpload(upload.key)));
   });
 });
 // Looking creates the database, which a visitor without an account would be left with.
@@ -85,6 +92,7 @@ export function addFile(channelId: Id, file: File, details: Partial<Upload>): vo
     state: "sending",
     description: "",
     spoiler: false,
+    isEncrypted: isEncrypted(channelId),
     ...details,
   });
   startUpload(key);
@@ -97,7 +105,7 @@ export function startUpload(key: string): void {
   jobs.get(key)?.abort.abort();
   const job = { ...jobs.get(key), abort: new AbortController() };
   jobs.set(key, job);
-  changeUpload(key, { state: "sending", error: undefined });
+  changeUpload(key, { state: "sending", error: undefined, isEncrypted: upload.isEncrypted || isEncrypted(upload.channel_id) });
   run(upload, job).catch((error: unknown) => {
     if (!job.abort.signal.aborted) changeUpload(key, { state: "failed", error: reasonOf(error) });
   });
@@ -120,27 +128,59 @@ export function chooseOriginals(isOriginal: boolean): void {
 }
 
 /** Free the user's quota. If that fails, the upload expires. */
-function discardSentBytes({ key, uploaded }: Upload): void {
-  if (!uploaded) return;
-  request("DELETE", `/attachments/${uploaded}`, { isRepeatable: true, limited: () => {} }).catch(() => {});
-  changeUpload(key, { uploaded: undefined, progress: 0 });
+function discardSentBytes({ key, uploaded, uploadedPreview, ciphertext }: Upload): void {
+  for (const name of [uploaded, uploadedPreview]) {
+    if (name) request("DELETE", `/attachments/${name}`, { isRepeatable: true, limited: () => {} }).catch(() => {});
+  }
+  if (ciphertext) void dropFile(ciphertext.key);
+  changeUpload(key, { uploaded: undefined, uploadedPreview: undefined, sealed: undefined, ciphertext: undefined, progress: 0 });
 }
 
 async function run(upload: Upload, job: Job): Promise<void> {
   const { signal } = job.abort;
   job.original ??= await keptFile(upload.key);
   if (upload.scaledKey) job.scaled ??= await keptFile(upload.scaledKey);
-  const file = await chooseFile(upload, job);
+  const chosen = await chooseFile(upload, job);
+  signal.throwIfAborted();
+  const [file, preview] = upload.isEncrypted ? await encrypted(upload, job, chosen) : [chosen];
   signal.throwIfAborted();
   if (!file) return changeUpload(upload.key, { state: "lost" });
-  changeUpload(upload.key, { filename: file.name || "file", size: file.size });
+  changeUpload(upload.key, { filename: upload.sealed?.name ?? (file.name || "file"), size: file.size });
   if (isImage(file) && !upload.preview) void loadPhotos().then((photos) => photos?.addThumbnail(upload.key, file));
 
-  const transfer = () => transferFile(upload, file, signal);
+  const transfer = async () => {
+    if (preview) await transferFile(upload, preview, signal, "uploadedPreview");
+    await transferFile(upload, file, signal);
+  };
   // A voice message is part of the conversation, and doesn't wait for photos.
   await (upload.spoken ? transfer() : inSlot(transfer));
   signal.throwIfAborted();
   changeUpload(upload.key, { state: "there", progress: 1 });
+}
+
+/** Return the age files of an upload and its preview. No two encryptions are alike, so only stored ones can resume. */
+async function encrypted(upload: Upload, job: Job, file: File | undefined): Promise<(File | undefined)[]> {
+  const { signal } = job.abort;
+  if (upload.ciphertext) job.ciphertext ??= await keptFile(upload.ciphertext.key);
+  signal.throwIfAborted();
+  if (!upload.ciphertext || !job.ciphertext) {
+    discardSentBytes(upload);
+    if (!file) return [];
+    const { encryptFile } = await import("../../e2ee/encryptFile.ts");
+    const { entry, ciphertext, previewAt, thumbnail } = await encryptFile(file, file === job.scaled);
+    signal.throwIfAborted();
+    const key = makeKey();
+    job.ciphertext = ciphertext;
+    void keepFile(key, ciphertext);
+    const preview = upload.preview ?? (thumbnail && URL.createObjectURL(thumbnail));
+    changeUpload(upload.key, { sealed: entry, ciphertext: { key, previewAt }, preview });
+  }
+  const { original, preview } = upload.sealed ?? {};
+  const previewAt = upload.ciphertext?.previewAt;
+  return [
+    original && new File([job.ciphertext.slice(0, previewAt)], original.name),
+    preview && new File([job.ciphertext.slice(previewAt)], preview.name),
+  ];
 }
 
 const isImage = (file: File) => file.type.startsWith("image/") || /\.(hei[cf]|jpe?g)$/i.test(file.name);

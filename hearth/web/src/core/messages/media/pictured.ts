@@ -29,7 +29,7 @@ export function picturesOf(message: Message): string[] {
   return [
     avatarUrl(message.character ?? author),
     avatarUrl(message.referenced_message?.author),
-    ...attachments.filter(isPicture).map((file, index, all) => tileUrl(file, index, all.length)),
+    ...attachments.filter(isPicture).map((file, index, all) => (file.sealed ? undefined : tileUrl(file, index, all.length))),
     ...embeds.flatMap((embed) => [
       embedImageUrl(embed, embed.image),
       embedImageUrl(embed, embed.thumbnail),

@@ -4,6 +4,7 @@ import { cancelUpload, chooseOriginals, startUpload } from "../../../actions/mes
 import { bytes } from "../../../core/time/duration.ts";
 import type { Id } from "../../../core/api/types.ts";
 import { composer } from "../../../i18n/composer.ts";
+import { media } from "../../../i18n/media.ts";
 import { changeUpload, type Upload, uploadsIn } from "../../../store/messages/uploads.ts";
 import { originalPhotos } from "../../../store/shell/prefs.ts";
 import { IconButton } from "../../../ui/Button.tsx";
@@ -23,6 +24,9 @@ export function UploadTray(props: { channelId: Id }): JSX.Element {
         </li>
       </Show>
       <For each={uploadsIn(props.channelId)}>{(one) => <Entry one={one} />}</For>
+      <Show when={uploadsIn(props.channelId).some((one) => one.sealed && !one.sealed.width)}>
+        <li class={`${styles.note} small soft`}>{media.keepsMetadata}</li>
+      </Show>
     </ul>
   );
 }

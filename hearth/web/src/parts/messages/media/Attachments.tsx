@@ -11,6 +11,7 @@ import { FileLink } from "./FileLink.tsx";
 import { ImageGrid } from "./ImageGrid.tsx";
 import { hidesDownloads, isTypeScript } from "./pictures.ts";
 import { Player } from "./Player.tsx";
+import { SealedFile } from "./sealed.ts";
 import { Spoiler } from "./Spoiler.tsx";
 
 const VoiceMessage = lazy(() => import("./VoiceMessage.tsx").then((loaded) => ({ default: loaded.VoiceMessage })));
@@ -26,7 +27,7 @@ export function Attachments(props: { list: Attachment[] | undefined; channelId?:
 }
 
 function identityOf(file: Attachment): string {
-  return JSON.stringify([file.id, sourceOf(file.url), file.url.includes("?"), file.filename, file.flags, file.description]);
+  return JSON.stringify([file.id, sourceOf(file.url), file.url.includes("?"), file.filename, file.flags, file.description, file.sealed?.entry]);
 }
 
 function Files(props: { list: Attachment[]; messageId?: Id; hideDownload: boolean }): JSX.Element {
@@ -65,6 +66,13 @@ function OtherFile(props: { file: Attachment; hideDownload: boolean }): JSX.Elem
   const kind = () => (isTypeScript(props.file) ? "text" : props.file.content_type?.split("/")[0]);
   return (
     <Switch>
+      <Match when={props.file.sealed} keyed>
+        {(sealed) => (
+          <Suspense fallback={<FileLink file={props.file} />}>
+            <SealedFile file={props.file} sealed={sealed} />
+          </Suspense>
+        )}
+      </Match>
       <Match when={kind() === "audio" && props.file.waveform}>
         {(waveform) => (
           <Suspense fallback={<div class={styles.awaited} />}>

@@ -68,7 +68,7 @@ function FileFields(props: { file: Attachment; change: Change; onChange: (change
   return (
     <div class={styles.file} role="group" aria-label={name()}>
       <div class={styles.title}>
-        <Show when={isPicture(props.file)} fallback={<Icon name="clip" />}>
+        <Show when={isPicture(props.file) && !props.file.sealed} fallback={<Icon name="clip" />}>
           <img src={previewUrl(withCurrentUrls(props.file), THUMBNAIL)} alt="" />
         </Show>
         <b class="cut grow">{name()}</b>

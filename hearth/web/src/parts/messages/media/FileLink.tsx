@@ -1,20 +1,19 @@
 // A file's card, with its name and size. It saves the file, except that a PDF opens and has a separate download button.
 import { type JSX, Show } from "solid-js";
-import { saveUrl } from "../../../core/api/cdn.ts";
 import { bytes } from "../../../core/time/duration.ts";
 import { fileName } from "../../../core/messages/media/files.ts";
 import type { Attachment } from "../../../core/api/types.ts";
 import { files as text } from "../../../i18n/files.ts";
 import { Icon } from "../../../ui/Icon.tsx";
-import { saveLink } from "../../shell/saveFile.ts";
 import styles from "./Attachments.module.css";
 import { fileIcon } from "./fileIcon.ts";
 import { pdfUrl } from "./pdf.ts";
+import { saveLinkOf } from "./sealed.ts";
 
 /** `note` follows the size. It may say why the file is not shown, or not in full. */
 export function FileLink(props: { file: Attachment; note?: string }): JSX.Element {
   const name = () => fileName(props.file);
-  const save = () => saveLink(saveUrl(props.file.url), name());
+  const save = () => saveLinkOf(props.file, name());
   const label = () => (
     <>
       <span class={styles.kind}>

@@ -1,5 +1,5 @@
 // The images of a message. Each has its final size before it loads, so the timeline never jumps.
-import { createSignal, For, type JSX, Show } from "solid-js";
+import { createSignal, For, type JSX, Show, Suspense } from "solid-js";
 import { hereUrl } from "../../../core/api/cdn.ts";
 import { fileName } from "../../../core/messages/media/files.ts";
 import { attachmentGif } from "../../../core/messages/gifs/gif.ts";
@@ -15,6 +15,7 @@ import { GifFrame } from "../gifs/GifFrame.tsx";
 import { setViewing } from "./viewer.ts";
 import { onReconnect } from "./onReconnect.ts";
 import { toPictures, viewInTimeline } from "./pictures.ts";
+import { SealedTile } from "./sealed.ts";
 import { Spoiler } from "./Spoiler.tsx";
 
 type ImageFile = Attachment & Size;
@@ -39,11 +40,11 @@ export function ImageGrid(props: { images: ImageFile[]; messageId?: Id; hideDown
         {(file, index) => (
           <div class={styles.tile} style={tileStyle(file, index())}>
             <Spoiler file={file}>
-              <GifFrame gif={attachmentGif(file)} class={styles.gif}>
+              {file.sealed ? <Suspense><SealedTile file={file} sealed={file.sealed} onOpen={() => open(file)} /></Suspense> : <GifFrame gif={attachmentGif(file)} class={styles.gif}>
                 {(paused) => (
                   <Tile file={file} src={tileUrl(file, index(), count(), paused())} hideDownload={props.hideDownload} onOpen={() => open(file)} />
                 )}
-              </GifFrame>
+              </GifFrame>}
             </Spoiler>
           </div>
         )}

@@ -13,6 +13,7 @@ import { createSlot } from "../playback/slot.ts";
 import styles from "./Attachments.module.css";
 import { FileLink } from "./FileLink.tsx";
 import { onReconnect } from "./onReconnect.ts";
+import { storedUrl } from "./sealed.ts";
 
 /** The browser's controls need this much room. */
 const MIN_WIDTH = 260;
@@ -66,7 +67,7 @@ export function Player(props: { file: Attachment; hideDownload: boolean; hideNam
     ) : (
       <audio src={src} controls preload="metadata" aria-label={label()} onError={onError} />
     );
-    return createSlot({ url: src, title: label(), own: own as HTMLMediaElement }).container;
+    return createSlot({ url: storedUrl(props.file), title: label(), own: own as HTMLMediaElement }).container;
   }
 
   return (

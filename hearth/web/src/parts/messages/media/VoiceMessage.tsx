@@ -1,6 +1,5 @@
 // A player for voice messages, with a waveform, a position and a speed.
 import { createSignal, For, type JSX, Show } from "solid-js";
-import { saveUrl } from "../../../core/api/cdn.ts";
 import type { Attachment } from "../../../core/api/types.ts";
 import { countdown } from "../../../core/time/duration.ts";
 import { fileName } from "../../../core/messages/media/files.ts";
@@ -11,9 +10,9 @@ import { speaker } from "../../../store/voice/voiceDevice.ts";
 import { IconButton } from "../../../ui/Button.tsx";
 import { Icon } from "../../../ui/Icon.tsx";
 import { say } from "../../../ui/toast.tsx";
-import { saveLink } from "../../shell/saveFile.ts";
 import { createProgress } from "../playback/progress.ts";
 import { createSlot } from "../playback/slot.ts";
+import { saveLinkOf, storedUrl } from "./sealed.ts";
 import styles from "./VoiceMessage.module.css";
 
 const BARS = 48;
@@ -44,7 +43,7 @@ export function VoiceMessage(props: { url: string; seconds: number; waveform: st
   const [broken, setBroken] = createSignal(false);
   let wasPressed = false;
   const own = (<audio src={props.url} preload="none" onPlay={() => setBroken(false)} onError={fail} />) as HTMLAudioElement;
-  const slot = createSlot({ url: props.url, title: words.label({ time: minutes(props.seconds) }), seconds: props.seconds, own });
+  const slot = createSlot({ url: props.file?.sealed ? storedUrl(props.file) : props.url, title: words.label({ time: minutes(props.seconds) }), seconds: props.seconds, own });
   const audio = () => (slot.current()?.element as HTMLAudioElement | undefined) ?? own;
   const { isPlaying: playing, position: at, speed, toggle, seek } = createProgress(audio);
   // Recordings of browsers lack their length, so the message has it.
@@ -87,7 +86,7 @@ export function VoiceMessage(props: { url: string; seconds: number; waveform: st
       </button>
       <Show when={props.file}>
         {(file) => (
-          <a class={styles.save} {...saveLink(saveUrl(file().url), fileName(file()))} aria-label={files.download} data-tip={files.download}>
+          <a class={styles.save} {...saveLinkOf(file(), fileName(file()))} aria-label={files.download} data-tip={files.download}>
             <Icon name="download" size={18} />
           </a>
         )}

@@ -19,6 +19,7 @@ export interface Picture extends ImageSource {
   isSpoiler?: boolean;
   /** The file to play instead of an image. */
   video?: Attachment;
+  sealed?: Attachment["sealed"];
   message?: Message;
 }
 

@@ -115,7 +115,7 @@ function Entry(props: { one: ScheduledMessage; onEdit: () => void; onRemove: () 
           <For each={props.one.attachments}>
             {(file) => (
               <li>
-                <Show when={file.width && file.content_type?.startsWith("image/")} fallback={<Icon name="clip" size={20} />}>
+                <Show when={!file.sealed && file.width && file.content_type?.startsWith("image/")} fallback={<Icon name="clip" size={20} />}>
                   <img src={previewUrl(file, { width: 96, height: 96 }, { cover: true, still: true })} alt={file.description ?? ""} />
                 </Show>
                 <span class="cut" dir="auto">

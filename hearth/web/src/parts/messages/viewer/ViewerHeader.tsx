@@ -1,14 +1,13 @@
 // The viewer's top bar: the file's name, zoom, save and close.
 import { type JSX, Show } from "solid-js";
-import { saveUrl } from "../../../core/api/cdn.ts";
 import { common } from "../../../i18n/common.ts";
 import { files as words } from "../../../i18n/files.ts";
 import { navigation } from "../../../i18n/navigation.ts";
 import { IconButton } from "../../../ui/Button.tsx";
 import { Icon } from "../../../ui/Icon.tsx";
 import { narrow, touch } from "../../../ui/media.ts";
-import { saveLink } from "../../shell/saveFile.ts";
 import { albumSaver } from "../media/imageItems.ts";
+import { saveLinkOf } from "../media/sealed.ts";
 import type { Picture } from "../media/viewer.ts";
 import styles from "./Viewer.module.css";
 
@@ -43,12 +42,7 @@ export function ViewerHeader(props: Props): JSX.Element {
         <Show when={props.picture.message && albumSaver(props.picture.message)}>
           {(save) => <IconButton icon="downloadAll" label={words.saveAll} onClick={() => save()()} />}
         </Show>
-        <a
-          class={styles.save}
-          {...saveLink(saveUrl(props.picture.url), props.picture.name)}
-          aria-label={saveLabel()}
-          data-tip={saveLabel()}
-        >
+        <a class={styles.save} {...saveLinkOf(props.picture, props.picture.name)} aria-label={saveLabel()} data-tip={saveLabel()}>
           <Icon name="download" />
         </a>
       </Show>
