@@ -26,6 +26,7 @@ from hearth.core.community.role_menus.models import RoleMenu
 from hearth.core.community.scheduled_events.models import Attendance, ScheduledEvent
 from hearth.core.community.templates import Template
 from hearth.core.e2ee.keys import DmCard, DmKeyFile
+from hearth.core.e2ee.rosters import StoredRoster
 from hearth.core.empty import EMPTY
 from hearth.core.events.all import EVENTS
 from hearth.core.events.base import Event
@@ -271,6 +272,7 @@ Entity = (
     | SavedMessage
     | ScheduledMessage
     | ScheduledLogin
+    | StoredRoster
     | ScheduledEvent
     | Attendance
     | Template

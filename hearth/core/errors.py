@@ -926,6 +926,24 @@ KEYS_CHANGED = ErrorSpec(
     "The encryption keys or the members have changed",
     "Load the current cards, key files and rosters, and try again.",
 )
+ENCRYPTED_ONLY = ErrorSpec(
+    991011,
+    400,
+    "This conversation is end-to-end encrypted, and accepts nothing in plain text",
+    "Send a `ciphertext` without the named fields. Polls, forwards and apps don't work here.",
+)
+NOT_ENCRYPTED = ErrorSpec(
+    991012,
+    400,
+    "This conversation or message isn't encrypted",
+    "Create the conversation's first roster, and then send a new message.",
+)
+CANNOT_ENCRYPT = ErrorSpec(
+    991013,
+    400,
+    "This conversation can't be encrypted",
+    "Remove its bots, or ask the operator to turn on encrypted DMs.",
+)
 PAGE_HAS_COAUTHORS = ErrorSpec(
     990732,
     400,

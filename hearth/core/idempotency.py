@@ -42,6 +42,8 @@ class Policy(Struct, frozen=True, kw_only=True):
     """Takes the path parameters and the body. Returns False if this call is safe to repeat."""
     nonce: Callable[[Any], str | None] | None = None
     """Returns a key from the body. Unlike the header, it ignores changes to the other fields."""
+    varying: tuple[str, ...] = ()
+    """The body's fields that a retry may change, such as a ciphertext."""
 
 
 class Creation(Policy, frozen=True):

@@ -39,6 +39,7 @@ TypeOptions = list[tuple[Any, Meta]]
 _NO_LIMITS = Meta()
 
 _TYPE_MISMATCHES: dict[Any, tuple[str, str]] = {
+    bytes: ("BINARY_TYPE_INVALID", "Must be Base64 of an allowed size."),
     bool: ("BOOLEAN_TYPE_CONVERT", "Must be either true or false."),
     Struct: ("MODEL_TYPE_CONVERT", "Expected an object/dictionary."),
     dict: ("DICT_TYPE_CONVERT", "Only dictionaries may be used in a DictType"),

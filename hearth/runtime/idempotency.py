@@ -97,6 +97,8 @@ def _build_receipt(
         return None
     identity = [scope.caller.user_id, operation.path.format_map(scope.params), key]
     content = None if nonce else body
+    if content is not None and policy.varying:
+        content = replace(content, **dict.fromkeys(policy.varying))
     return Receipt(
         hash=_hash(scope, identity)[:16],
         # The key is never stored, so nobody can test guesses of a password in the body.

@@ -32,6 +32,7 @@ POSTGRES_FILES = {
     "tests/actions/operator/test_query_plans.py",
     "tests/actions/notifications/test_handover.py",
     "tests/actions/imports/test_authors.py",
+    "tests/actions/e2ee/test_rosters.py",
     "tests/actions/guilds/test_bans.py",
     "tests/actions/guilds/test_batches.py",
     "tests/actions/bots/test_commands.py",

@@ -26,6 +26,7 @@ from hearth.actions.messages.characters import resolve_character
 from hearth.actions.messages.components import require_bot_for_components
 from hearth.actions.messages.dice import count_roll, restore_roll_count
 from hearth.actions.messages.dm_access import open_dm_for_all
+from hearth.actions.messages.e2ee.checks import require_current_roster, require_unchanged_roster
 from hearth.actions.messages.expressions.emoji_access import with_usable_emojis
 from hearth.actions.messages.expressions.stickers import resolve_stickers
 from hearth.actions.messages.files.attachments import (
@@ -196,6 +197,7 @@ def _has_content(body: MessageCreateForm) -> bool:
         or body.sticker_ids
         or body.components
         or body.poll
+        or body.ciphertext
         or _forward_reference(body)
     )
 
@@ -260,6 +262,8 @@ async def _compose(
         # Reject before automod runs, or it would count the client's retries as spam.
         check_slow_mode(scope)
         scope.runtime.require_log_space()
+    if body.ciphertext is not None:
+        await require_current_roster(scope, body.roster)
     character = None if body.character_id is None else await resolve_character(scope, body)
     if (forwarded := _forward_reference(body)) is not None:
         forward = await compose_forward(scope, body, forwarded)
@@ -323,6 +327,7 @@ async def _compose(
         bridge=bridge_mark(scope, body),
         keeps_unread=_follows_unseen(scope, body) or None,
         character=character,
+        ciphertext=body.ciphertext,
     )
     if dice is not None:
         # Roll after automod, or a keyword rule could reveal a result, or block the unwanted ones.
@@ -450,6 +455,8 @@ async def store_message(
     if message.poll is not None and message.poll.counts is None:  # A bridged one may have ended.
         await schedule_poll_end(runtime, message, message.poll.ends_at_ms)
 
+    if scope.snapshot.guild is None:
+        require_unchanged_roster(scope)
     record = encode_record(message)
     entry = LogEntry(EntryKind.CREATE, message.channel_id, message.id, record, nonce=nonce_key)
     entry.has_lasting_nonce = has_lasting_nonce(scope)

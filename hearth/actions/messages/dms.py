@@ -13,6 +13,7 @@ from hearth.actions.messages.dm_access import (
     OpenDmRequest,
     open_dm_for,
 )
+from hearth.actions.messages.e2ee.checks import verify_roster
 from hearth.actions.messages.files.assets import ImageChange, prepare_image_change
 from hearth.actions.messages.settings_cleanup import start_settings_cleanup
 from hearth.actions.messages.system_messages import (
@@ -22,9 +23,12 @@ from hearth.core.commits import Entity
 from hearth.core.errors import (
     BOTS_ONLY,
     CANNOT_MESSAGE_USER,
+    ENCRYPTED_ONLY,
     INVALID_OAUTH2_TOKEN,
     INVALID_RECIPIENTS,
+    KEYS_CHANGED,
     MAX_RECIPIENTS,
+    NOT_ENCRYPTED,
     UNKNOWN_CHANNEL,
     UNKNOWN_USER,
     USERS_ONLY,
@@ -334,7 +338,7 @@ def render_dms(
 async def add_group_dm_user(
     scope: ChannelScope, user_id: int, body: RecipientPut
 ) -> DmChannelObject | None:
-    """Add a user to a group. For a DM, create a new group of the three."""
+    """Add a user to a group. For a DM that isn't encrypted, create a new group of the three."""
     if scope.channel.type != ChannelType.DM:
         _require_group_dm(scope)
     runtime = scope.runtime
@@ -344,9 +348,13 @@ async def add_group_dm_user(
     user = runtime.cached_account(user_id)
     if user is None:
         raise ApiError(UNKNOWN_USER)
+    if body.roster is not None and scope.channel.roster is None:
+        raise ApiError(NOT_ENCRYPTED)
     if scope.channel.type == ChannelType.DM:
         if scope.caller.kind == "bot":
             raise ApiError(USERS_ONLY)
+        if scope.channel.roster is not None:
+            raise ApiError(ENCRYPTED_ONLY)  # The new group would be plain.
         recipient_ids = [*other_recipient_ids(scope, scope.caller.user_id), user_id]
         return await _create_group(
             runtime, scope.caller.user_id, recipient_ids, [*map(runtime.user, recipient_ids)]
@@ -361,18 +369,26 @@ async def add_group_dm_user(
             channel = replace(channel, nicks=(*channel.nicks, (user_id, body.nick)))
     else:
         await _require_addable(runtime, runtime.user(scope.caller.user_id), user)
-    renamed = channel != scope.channel
+    rosters: list[Entity] = []
+    if channel.roster is not None:
+        if body.roster is None:
+            raise ApiError(KEYS_CHANGED)
+        roster = await verify_roster(scope, body.roster, new_user_id=user_id)
+        channel = replace(channel, roster=roster.hash)
+        rosters.append(roster)
+    is_changed = channel != scope.channel
     (recipient,) = _new_recipients(runtime, channel.id, [user_id])
     # Replicas may not have loaded the user yet. Only the user's leader may store that row.
     scope.publish((), save=[user])
     notice = system_message_step(scope, channel.id, MessageType.RECIPIENT_ADD, mentions=(user_id,))
     await scope.commit(
-        save=[replace(recipient, open=True), *([channel] if renamed else [])],
+        save=[replace(recipient, open=True), *([channel] if is_changed else [])],
         events=[
             DmChannelCreate(channel, user_id, others),
             ChannelRecipientAdd(channel.id, user_id),
-            *(_update_events(scope, channel, [*others, user_id]) if renamed else []),
+            *(dm_update_events(channel, [*others, user_id]) if is_changed else []),
         ],
+        store_only=rosters,
         then=[notice],
     )
     return None
@@ -417,7 +433,7 @@ async def update_group_dm(scope: ChannelScope, body: ChannelPatch) -> DmChannelO
             save=[after],
             delete=icon.delete,
             store_only=icon.save,
-            events=_update_events(scope, after, list(scope.snapshot.recipients)),
+            events=dm_update_events(after, list(scope.snapshot.recipients)),
             then=notices,
         )
     return render_dm(scope, after, caller_id)
@@ -464,7 +480,7 @@ async def _remove_recipient(scope: ChannelScope, user_id: int) -> None:
         after = replace(after, owner_id=first.user_id)
     if after != channel:
         save.append(after)
-        events += _update_events(scope, after, [other.user_id for other in remaining])
+        events += dm_update_events(after, [other.user_id for other in remaining])
     notice = system_message_step(
         scope, channel.id, MessageType.RECIPIENT_REMOVE, mentions=(user_id,)
     )
@@ -476,7 +492,7 @@ def _require_group_dm(scope: ChannelScope) -> None:
         raise ApiError(WRONG_CHANNEL_TYPE)
 
 
-def _update_events(scope: ChannelScope, after: Channel, user_ids: Sequence[int]) -> list[Event]:
+def dm_update_events(after: Channel, user_ids: Sequence[int]) -> list[Event]:
     """Return a CHANNEL_UPDATE event for each of these users."""
     return [
         DmChannelUpdate(after, user_id, tuple(i for i in user_ids if i != user_id))

@@ -18,6 +18,7 @@ from hearth.actions.messages.bridge import bridge_mark
 from hearth.actions.messages.components import require_bot_for_components
 from hearth.actions.messages.consumers.unread import catch_up
 from hearth.actions.messages.create import is_interactive, resolve_mentions, strip_content
+from hearth.actions.messages.e2ee.checks import require_current_roster, require_unchanged_roster
 from hearth.actions.messages.expressions.emoji_access import with_usable_emojis
 from hearth.actions.messages.expressions.stickers import resolve_stickers
 from hearth.actions.messages.files.attachments import (
@@ -43,6 +44,7 @@ from hearth.core.bots.components.messages import get_requested_text, with_compon
 from hearth.core.errors import (
     EMPTY_MESSAGE,
     INVALID_MESSAGE_TYPE,
+    NOT_ENCRYPTED,
     NOT_THE_AUTHOR,
     PAGE_CHANGED,
     POLL_STAYS,
@@ -113,6 +115,11 @@ async def compose_edit(
         return before, before
     if poll is not None:
         values["poll"] = poll
+    if isinstance(body, MessageEdit) and body.ciphertext is not None:
+        if before.ciphertext is None:
+            raise ApiError(NOT_ENCRYPTED)
+        await require_current_roster(scope, body.roster)
+        values["ciphertext"] = body.ciphertext
     await localize_media(scope, body)
     is_writer = before.author_id == scope.caller.user_id or body.content is not UNSET
     previews = await preview_local_links(scope, text) if is_writer else ()
@@ -136,6 +143,8 @@ async def compose_edit(
     if changes_content and has_file_links(after):
         by_bot = scope.caller.kind != "user"
         after = scope.runtime.link_signer().carry_over(before, after, by_bot=by_bot)
+    if scope.snapshot.guild is None:
+        require_unchanged_roster(scope)
     return before, after
 
 
@@ -148,7 +157,8 @@ def _sets_content(body: MessageFields) -> bool:
         body.sticker_ids,
         body.components,
     )
-    return any(value is not UNSET for value in fields)
+    is_sealed = isinstance(body, MessageEdit) and body.ciphertext is not None
+    return is_sealed or any(value is not UNSET for value in fields)
 
 
 def _validate_edit(
@@ -232,7 +242,7 @@ def _apply_edit(
     if before.author_id == scope.caller.user_id:
         after = with_components(after, body, omitted, interactive=is_interactive(after))
     parts = (after.content, after.embeds, after.attachments, after.stickers, after.components)
-    if not any(parts) and after.poll is None:
+    if not any(parts) and after.poll is None and after.ciphertext is None:
         raise ApiError(EMPTY_MESSAGE)
     return after
 

@@ -17,6 +17,7 @@ from hearth.actions.messages.bridge import has_consent, is_restricted_now, was_f
 from hearth.actions.messages.characters import resolve_character
 from hearth.actions.messages.consumers.unread import catch_up
 from hearth.actions.messages.create import write_message
+from hearth.actions.messages.e2ee.checks import is_encrypted, require_current_roster
 from hearth.actions.messages.expressions.stickers import resolve_stickers
 from hearth.actions.messages.files.attachments import (
     attachment_rows,
@@ -26,7 +27,15 @@ from hearth.actions.messages.files.attachments import (
 from hearth.actions.messages.render import decode_messages
 from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.commits import Entity
-from hearth.core.errors import INVALID_TOKEN, SLOWMODE, UNKNOWN_MESSAGE, ApiError, invalid_form
+from hearth.core.errors import (
+    ENCRYPTED_ONLY,
+    INVALID_TOKEN,
+    NOT_ENCRYPTED,
+    SLOWMODE,
+    UNKNOWN_MESSAGE,
+    ApiError,
+    invalid_form,
+)
 from hearth.core.events.base import Event
 from hearth.core.idempotency import Creation
 from hearth.core.ids import created_ms, first_id
@@ -139,7 +148,12 @@ def _get_enforced_nonce(body: ScheduleCreate) -> str | None:
     rate=Rate(10, per=10),
     lock="call",
     extension=True,
-    retry=Creation(ScheduledMessage, _replay_scheduled, nonce=_get_enforced_nonce),
+    retry=Creation(
+        ScheduledMessage,
+        _replay_scheduled,
+        nonce=_get_enforced_nonce,
+        varying=("ciphertext", "roster"),
+    ),
 )
 async def schedule_message(scope: HumanScope, body: ScheduleCreate) -> ScheduledMessageObject:
     """Schedule a message in a channel where the caller can write."""
@@ -176,6 +190,8 @@ def _from_form(id: int, user_id: int, body: ScheduleCreate) -> ScheduledMessage:
         content=body.content.strip(),
         reply_to=body.reply_to,
         ping=body.ping,
+        ciphertext=body.ciphertext,
+        roster=body.roster if body.ciphertext else None,
     )
 
 
@@ -185,7 +201,11 @@ async def update_scheduled_message(
 ) -> ScheduledMessageObject:
     """Update a scheduled message's text or time. This also clears a send error."""
     message = await _require_pending(scope, scheduled_id)
-    if body.content is not UNSET:
+    if body.ciphertext is not None:
+        message = await _with_ciphertext(scope, message, body)
+    elif body.content is not UNSET:
+        if await is_encrypted(scope.runtime, message.channel_id):
+            raise ApiError(ENCRYPTED_ONLY)
         scope.runtime.settings.limits.check_message(scope.caller, body.content, message.content)
         is_new_text = body.content.strip() != message.content
         if is_new_text and message.public:
@@ -199,6 +219,26 @@ async def update_scheduled_message(
     if body.scheduled_at is not UNSET:
         message = replace(message, due_at_ms=parse_timestamp(body.scheduled_at) or 0)
     return await _save_scheduled(scope, replace(message, error_code=None, error=None, pushed=True))
+
+
+async def _with_ciphertext(
+    scope: HumanScope, message: ScheduledMessage, body: ScheduleEdit
+) -> ScheduledMessage:
+    """Return a message with a new ciphertext. A plain one can become encrypted without files."""
+    if message.ciphertext is None and message.files:
+        raise ApiError(NOT_ENCRYPTED)
+    form = ScheduleCreate(
+        channel_id=message.channel_id,
+        scheduled_at="",
+        content=body.content or "",
+        ciphertext=body.ciphertext,
+        roster=body.roster,
+    )
+    params = {"channel_id": message.channel_id}
+    await dispatch(scope.runtime, check_scheduled, scope.caller, params, form)
+    return replace(
+        message, content="", character=None, ciphertext=body.ciphertext, roster=body.roster
+    )
 
 
 @operation("DELETE", f"{PATH}/{{scheduled_id}}", rate=Rate(10, per=10), lock="call", extension=True)
@@ -272,6 +312,8 @@ def render_scheduled_message(runtime: Runtime, message: ScheduledMessage) -> Sch
 @operation(needs=P.SEND_MESSAGES, rate=Rate(20, per=10))
 async def check_scheduled(scope: MessageScope, body: ScheduleCreate) -> ScheduledContent:
     """Return the files and stickers of a message that the caller can write in the channel."""
+    if body.ciphertext is not None:
+        await require_current_roster(scope, body.roster)
     form = MessageCreateForm(attachments=body.attachments or UNSET, character_id=body.character_id)
     character = await resolve_character(scope, form)
     return ScheduledContent(
@@ -385,6 +427,8 @@ async def post_scheduled(scope: MessageScope, body: ScheduledMessage) -> None:
         bridge_consent=consents,
         is_withheld=not was_for_discord(scope, body),
         last_read_id=await _load_read_position(runtime, body),
+        ciphertext=body.ciphertext,
+        roster=body.roster,
     )
     started = runtime.make_id()
     try:
@@ -420,7 +464,11 @@ async def _is_sent(scope: MessageScope, scheduled: ScheduledMessage, after: int)
             if files:  # No two messages share a file.
                 if files <= {file.id for file in item.attachments}:
                     return True
-            elif (item.author_id, item.content, item.stickers) == expected:
+            elif (
+                item.author_id,
+                item.content,
+                item.stickers,
+            ) == expected and item.ciphertext == scheduled.ciphertext:
                 return True
         if len(page) < BATCH_SIZE:
             break

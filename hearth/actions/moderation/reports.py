@@ -1,5 +1,6 @@
 """Reports: members report messages and users, and moderators decide."""
 
+from msgspec import UNSET
 from msgspec.structs import asdict, replace
 
 from hearth.actions.messages.files.local_links import find_shareable_file
@@ -8,6 +9,7 @@ from hearth.actions.messages.render import (
     load_message,
     load_message_users,
 )
+from hearth.core.e2ee.reports import is_signed_by_author, read_signed_content
 from hearth.core.errors import CASE_DECIDED, UNKNOWN_CASE, USERS_ONLY, ApiError, invalid_form
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.channels import ChannelType
@@ -28,6 +30,7 @@ from hearth.core.moderation.events import CasesUpdate, ReportsUpdate
 from hearth.core.moderation.reports.models import (
     OPEN,
     FiledReportObject,
+    MessageReportCreate,
     MyReportObject,
     QueueQuery,
     QuotedMessage,
@@ -98,22 +101,23 @@ async def _replay_report(scope: GuildScope, id: str, body: object) -> FiledRepor
     retry=Creation(Report, _replay_report),
 )
 async def report_message(
-    scope: MessageReportScope, message_id: int, body: ReportCreate
+    scope: MessageReportScope, message_id: int, body: MessageReportCreate
 ) -> FiledReportObject:
     """Report a message, saving a copy of it and the surrounding messages.
 
     The report goes to the guild's moderators, or to the server's operators for a direct message.
+    An encrypted conversation discloses only the reported message.
     """
     report = _build_report(scope, body)
-    message, log, channel = await load_message(scope, message_id), scope.runtime.log, scope.channel
-    older = decode_messages(await log.page(channel.id, CONTEXT_BEFORE, before=message_id))
-    newer = decode_messages(await log.page(channel.id, CONTEXT_AFTER, after=message_id))
-    around = [other for other in (*older, *newer) if other.type in USER_MESSAGE_TYPES]
+    message, channel = await load_message(scope, message_id), scope.channel
+    around = await _load_surrounding(scope, message_id) if channel.roster is None else []
     context = sorted([*around, message], key=lambda other: other.id)
     await load_message_users(scope.runtime, context)
     await scope.runtime.load_users(other.writer_id for other in context if other.page)
     files = await _copy_evidence(scope, message)
     reported = replace(_quote_message(scope, message), attachments=files)
+    if message.ciphertext is not None:
+        reported = await _with_signed_text(scope.runtime, reported, message, body.signed)
     quotes = tuple(
         reported if other is message else _quote_message(scope, other) for other in context
     )
@@ -147,6 +151,27 @@ async def report_member(scope: GuildScope, user_id: int, body: ReportCreate) -> 
     names = dict.fromkeys(name for name in (member.nick, user.global_name, user.username) if name)
     bio = member.bio or (account.bio if account else "")
     return await _submit(scope, replace(report, user_id=user_id, names=tuple(names), bio=bio))
+
+
+async def _load_surrounding(scope: MessageScope, message_id: int) -> list[Message]:
+    log, channel_id = scope.runtime.log, scope.channel.id
+    older = decode_messages(await log.page(channel_id, CONTEXT_BEFORE, before=message_id))
+    newer = decode_messages(await log.page(channel_id, CONTEXT_AFTER, after=message_id))
+    return [other for other in (*older, *newer) if other.type in USER_MESSAGE_TYPES]
+
+
+async def _with_signed_text(
+    runtime: Runtime, quote: QuotedMessage, message: Message, signed: str
+) -> QuotedMessage:
+    """Return the quote of an encrypted message. A key that its author has retired still counts."""
+    keys = {card.key for card in await runtime.metadata.dm_cards(message.author_id)}
+    return replace(
+        quote,
+        content=read_signed_content(signed),
+        files=(),
+        is_verified=is_signed_by_author(signed, message, keys),
+        signed=signed,
+    )
 
 
 def _deciding_channel_id(scope: MessageScope) -> int | None:
@@ -216,7 +241,7 @@ def _quote_message(scope: GuildScope, message: Message) -> QuotedMessage:
 
 
 async def _submit(scope: GuildScope, report: Report) -> FiledReportObject:
-    """Queue a report. A duplicate only updates the reason."""
+    """Queue a report. A duplicate only updates the reason, or supplies a missing signature."""
     if report.user_id == report.reporter_id:
         raise invalid_form((("category",), "REPORT_OF_SELF", "You cannot report yourself."))
     user_reports = await scope.runtime.metadata.list_reports_by_user(scope.caller.user_id)
@@ -227,7 +252,11 @@ async def _submit(scope: GuildScope, report: Report) -> FiledReportObject:
         e for e in user_reports if (e.user_id, e.message_id) == (report.user_id, report.message_id)
     ]
     if duplicates:
-        report = replace(duplicates[0], category=report.category, comment=report.comment)
+        first = duplicates[0]
+        lacks_proof = any(quote.is_verified is False for quote in first.context)
+        if lacks_proof and any(quote.is_verified for quote in report.context):
+            first = replace(first, context=report.context)
+        report = replace(first, category=report.category, comment=report.comment)
     elif len(user_reports) >= MAX_OPEN_REPORTS:
         text = (
             f"You have {MAX_OPEN_REPORTS} open reports here. Wait for a moderator to review them."
@@ -338,7 +367,7 @@ async def apply_report_decision(
     decided = [
         replace(
             related,
-            context=tuple(replace(quote, attachments=()) for quote in related.context),
+            context=tuple(replace(quote, attachments=(), signed="") for quote in related.context),
             state=decision.state,
             answer=decision.answer.strip(),
             moderator_id=moderator_id,
@@ -403,6 +432,8 @@ def report_object(runtime: Runtime, report: Report) -> ReportObject:
                 files=message.files,
                 attachments=runtime.sign_attachments(report.id, message.attachments),
                 age_restricted=message.age_restricted,
+                is_verified=UNSET if message.is_verified is None else message.is_verified,
+                signed=message.signed or UNSET,
             )
             for message in report.context
         ],

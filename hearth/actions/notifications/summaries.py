@@ -88,4 +88,5 @@ def summarize_message(
         author=name_with_character(own_name, message, author),
         text=text,
         icon=notification_icon(author),
+        is_encrypted=message.ciphertext is not None,
     )

@@ -47,7 +47,7 @@ from hearth.core.messages.gifs.models import GIF_LIBRARY
 from hearth.core.messages.models import Message, MessageType, message_object
 from hearth.core.messages.pages import version_object
 from hearth.core.messages.saved.models import saved_message_object
-from hearth.core.messages.scheduled.models import NONCES_SETTING
+from hearth.core.messages.scheduled.models import NONCES_SETTING, ScheduledMessage
 from hearth.core.notifications.models import PREFERENCES_SETTING_KIND, decision_object
 from hearth.core.notifications.push.models import device_object
 from hearth.core.permissions import P, resolve_permissions
@@ -302,7 +302,7 @@ async def _write_messages(
 ) -> dict[int, "array[int]"]:
     """Write a user's messages, oldest first within each channel.
 
-    Return the channels written to, each with the IDs of the messages that have attachments.
+    Return the channels written to, each with the IDs of the messages with files to write.
     """
     await archive.write(MESSAGES_FILE, b"")
     by_channel: dict[int, array[int]] = {}
@@ -317,7 +317,7 @@ async def _write_messages(
                 continue
             lines.append(_format_message(runtime, message, user))
             with_files = by_channel.setdefault(message.channel_id, array("Q"))
-            if message.attachments:
+            if message.attachments or message.ciphertext:
                 with_files.append(message.id)
         await archive.write(MESSAGES_FILE, b"".join(lines))
         await runtime.load.wait_for_idle()
@@ -361,18 +361,25 @@ def _format_message(runtime: Runtime, message: Message, author: User) -> bytes:
 async def _write_attachments(
     runtime: Runtime, archive: ZipWriter, user_id: int, by_channel: Mapping[int, Iterable[int]]
 ) -> None:
-    """Write the attachments of sent and scheduled messages, and list the missing ones."""
+    """Write the files and ciphertexts of sent and scheduled messages, and list missing files."""
     missing: list[str] = []
     for channel_id, message_ids in by_channel.items():
         for message_id in message_ids:
             message = await try_fetch_message(runtime, channel_id, message_id)
             if message is None or message.author_id != user_id:
                 continue  # Deleted in the meantime.
+            await _write_ciphertext(archive, message)
             missing += await _write_files(runtime, archive, message.attachments)
     for scheduled in await runtime.metadata.scheduled_messages(user_id):
+        await _write_ciphertext(archive, scheduled)
         missing += await _write_files(runtime, archive, scheduled.files)
     if missing:
         await archive.write("missing_files.txt", "\n".join([*missing, ""]).encode())
+
+
+async def _write_ciphertext(archive: ZipWriter, message: Message | ScheduledMessage) -> None:
+    if message.ciphertext is not None:
+        await archive.write(f"encrypted/{message.id}.age", message.ciphertext, compress=False)
 
 
 async def _write_files(

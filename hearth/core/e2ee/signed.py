@@ -1,5 +1,6 @@
 """Cards and signed text. `web/src/core/e2ee/signed.ts` writes the same format."""
 
+import json
 from base64 import b64decode
 from hashlib import sha256
 from typing import TypeVar
@@ -39,6 +40,18 @@ def signed_hash(text: str) -> str:
     return sha256(text.partition("\n")[0].encode()).hexdigest()
 
 
+def parse_signed(text: str, kind: type[S]) -> S:
+    """Return the fields of signed text without verifying it. Raises the errors of the parsers."""
+    # Parse whatever a browser does, such as half of a surrogate pair. Otherwise, an author could
+    # write a message that its readers see, but whose report fails to verify.
+    fields = json.loads(text.partition("\n")[0], parse_int=_parse_int)
+    return msgspec.convert(fields, kind)
+
+
+def _parse_int(digits: str) -> int | float:
+    return int(digits) if len(digits) <= 20 else float(digits)
+
+
 def verify_signed(text: str, kind: type[S], *, channel_id: int | None, user_id: int) -> S | None:
     """Return the fields, or None unless the key that they name has signed them for this context.
 
@@ -46,7 +59,7 @@ def verify_signed(text: str, kind: type[S], *, channel_id: int | None, user_id: 
     """
     try:
         line, signature, rest = text.split("\n")
-        fields = msgspec.json.decode(line, type=kind)
+        fields = parse_signed(line, kind)
         key = VerifyKey(b64decode(fields.key, validate=True))
         key.verify(line.encode(), b64decode(signature, validate=True))
     except (ValueError, RecursionError, msgspec.DecodeError, CryptoError):

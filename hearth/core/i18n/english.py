@@ -39,6 +39,8 @@ pictures/           your avatar and banner, those that you have in guilds, and y
 messages.jsonl      your messages, one in each line, also from places that you have left
 files/ID/NAME       the files that you sent; ID is the attachment's id in messages.jsonl
 deleted.json        IDs of your messages that moderators deleted, while they can be restored
+encrypted/ID.age    your encrypted messages; open one with: age -d -i keyring.age encrypted/ID.age
+                    it has the key for each of its files, which are in files/
 keyring.age         the keys of your encrypted DMs; your DM key is its passphrase
 earlier_keyrings/   the same for each DM key that you have replaced, oldest first
 missing_files.txt   files that the server has lost, if there are any
@@ -318,6 +320,7 @@ ENGLISH: Final = Translations(
         time="%H:%M %Z",
         spoiler="(spoiler)",
         age_restricted="Message in an age-restricted channel",
+        encrypted_message="New message",
         voice_message="Voice message",
         sticker="Sticker: {name}",
         images=Plural({"one": "Picture", "other": "{count} pictures"}),

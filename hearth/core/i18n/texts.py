@@ -88,6 +88,7 @@ class NotificationTexts(Struct, frozen=True, gc=False, kw_only=True):
     time: str
     """The formats of a timestamp in a message, for `strftime`."""
     age_restricted: str
+    encrypted_message: str
     voice_message: str
     sticker: str
     images: Plural

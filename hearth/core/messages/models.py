@@ -21,6 +21,13 @@ from hearth.core.bots.interactions.message_metadata import (
     MetadataObject,
     metadata_object,
 )
+from hearth.core.e2ee.ciphertext import (
+    MAX_OPAQUE_ATTACHMENTS,
+    PLACEHOLDER,
+    Ciphertext,
+    RosterHash,
+    ciphertext_problems,
+)
 from hearth.core.guilds.members import Member, PartialMemberObject, partial_member_json
 from hearth.core.ids import CORRECTIONS, correct_edit_ms, created_ms
 from hearth.core.imports.bridge.models import OUTBOUND
@@ -96,6 +103,9 @@ class MessageType(IntEnum):
     POLL_RESULT = 46
     MESSAGES_MOVED = 1000
     """Hearth's own. It is only stored: the API shows an ordinary message with `moved`."""
+    ENCRYPTION_REQUESTED = 1001
+    ENCRYPTION_STARTED = 1002
+    """The API shows these two as ordinary messages with `encryption`."""
 
 
 USER_MESSAGE_TYPES = frozenset(
@@ -121,6 +131,13 @@ _BARE_REFERENCE_TYPES = frozenset(
     }
 )
 """Types whose reference comes without the message that it names."""
+
+EncryptionStep = Literal["requested", "started"]
+
+_ENCRYPTION_NOTICES: dict[int, tuple[EncryptionStep, str]] = {
+    MessageType.ENCRYPTION_REQUESTED: ("requested", "Asked to encrypt this conversation."),
+    MessageType.ENCRYPTION_STARTED: ("started", "Encrypted this conversation."),
+}
 
 FORWARD_REFERENCE = 1
 """The type of a reference to a forwarded message."""
@@ -371,6 +388,10 @@ class MessageObject(Struct, gc=False, kw_only=True):
     """The name and avatar that the author chose. Show the author's own name beside it."""
     roll: RollObject | UnsetType = UNSET
     """Present if the server rolled dice. `content` is then the result, with the label below it."""
+    ciphertext: bytes | UnsetType = UNSET
+    """The age file of an end-to-end encrypted message. `content` is then a placeholder."""
+    encryption: EncryptionStep | UnsetType = UNSET
+    """Present in the notice that the author has asked for encryption, or has turned it on."""
 
 
 NO_EMBEDS = Raw(b"[]")
@@ -504,6 +525,11 @@ def message_object(
         )
     if message.character is not None and (character := shown_character(message, author)):
         rendered.character = posted_character_object(character)
+    if message.ciphertext is not None:
+        rendered.content, rendered.ciphertext = PLACEHOLDER, message.ciphertext
+    elif message.type in _ENCRYPTION_NOTICES:  # Libraries lack these types.
+        rendered.type = MessageType.DEFAULT.value
+        rendered.encryption, rendered.content = _ENCRYPTION_NOTICES[message.type]
     if nonce is not None:
         rendered.nonce = nonce
     reference = message.reference
@@ -598,6 +624,8 @@ UserContent = Annotated[str, Meta(max_length=MAX_MESSAGE_LENGTH)]
 Embeds = Annotated[list[Embed], Meta(max_length=MAX_EMBEDS)]
 Ids = Annotated[list[Snowflake], skipping_null(100)]
 AttachmentRequests = Annotated[list[AttachmentRequest], Meta(max_length=MAX_ATTACHMENTS)]
+UserAttachments = Annotated[list[AttachmentRequest], Meta(max_length=MAX_OPAQUE_ATTACHMENTS)]
+"""Its limit depends on the channel, so handlers must call `prepare_attachments`."""
 
 
 class AllowedMentions(Struct, kw_only=True):
@@ -678,6 +706,16 @@ class MessageCreateForm(FieldsWithPoll, kw_only=True):
     """A message that the channel had before the first attempt. It shortens the search for one."""
     roll: bool = False
     """True rolls the dice that `content` starts with, as in "2d6+3 Damage". A Hearth extension."""
+    attachments: UserAttachments | UnsetType | None = UNSET
+    ciphertext: Ciphertext | None = None
+    """In an encrypted conversation, the age file that replaces `content`."""
+    roster: RosterHash | None = None
+    """With `ciphertext`, the hash of the conversation's latest roster."""
+
+    def problems(self) -> Iterable[FormProblem]:
+        """Yield validation errors for the inherited fields and the ciphertext."""
+        yield from super().problems()
+        yield from ciphertext_problems(self.ciphertext)
 
 
 class MessageEdit(MessageFields, kw_only=True):
@@ -687,6 +725,16 @@ class MessageEdit(MessageFields, kw_only=True):
     archive_consent: bool | UnsetType = UNSET
     page_version_id: Snowflake | UnsetType = UNSET
     """The version that the new `content` of a page is based on. It must be the current one."""
+    attachments: UserAttachments | UnsetType | None = UNSET
+    ciphertext: Ciphertext | None = None
+    """In an encrypted conversation, the age file that replaces `content`."""
+    roster: RosterHash | None = None
+    """With `ciphertext`, the hash of the conversation's latest roster."""
+
+    def problems(self) -> Iterable[FormProblem]:
+        """Yield validation errors for the inherited fields and the ciphertext."""
+        yield from super().problems()
+        yield from ciphertext_problems(self.ciphertext)
 
 
 class BulkDelete(Form, kw_only=True):

@@ -67,6 +67,7 @@ class MessageExcerpt(Struct, frozen=True, gc=False, kw_only=True):
     author: str
     text: str
     icon: str = ""
+    is_encrypted: bool = False
 
 
 def channel_tag(channel_id: int) -> str:
@@ -115,6 +116,7 @@ def build_channel_notification(
         guild_id=location.guild_id,
         channel_id=location.channel_id,
         message_id=summary.message_id,
+        placeholder=summary.text if text and summary.is_encrypted else "",
         language=texts.language,
     )
 
@@ -142,7 +144,7 @@ def build_burst_notification(
         else ""
     )
     title = pluralize(strings.burst, guilds, messages=pluralize(strings.messages, messages))
-    return replace(base, tag=BURST_TAG, title=title, body=body, icon="")
+    return replace(base, tag=BURST_TAG, title=title, body=body, icon="", placeholder="")
 
 
 def build_call_notification(
@@ -220,6 +222,9 @@ def render_plain_text(
 
     `name` gets "user", "role" or "channel" and an ID, and returns the name.
     """
+
+    if message.ciphertext is not None:
+        return strings.encrypted_message
 
     def line(source: str) -> str:
         tokens = islice(outside_spoilers(parse(source)), 2 * MAX_BODY_LENGTH)

@@ -34,6 +34,8 @@ def encryption_mode(channel: Channel) -> str:
     """Return `off`, `preferred` or `required`."""
     if channel.type == ChannelType.GUILD_STAGE_VOICE:
         return "off"
+    if channel.roster is not None:
+        return "required"
     return channel.voice_encryption or "preferred"
 
 

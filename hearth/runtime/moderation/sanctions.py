@@ -3,6 +3,8 @@
 A sanctioned caller may read, and call the operations named here. Everything else in the guild or DM
 is rejected, so a new operation needs no check of its own. Kicked and banned users never get this
 far, because scopes admit only members. Disabled accounts have no valid token.
+
+An encrypted conversation restricts all of its members in the same way.
 """
 
 from typing import Any
@@ -10,6 +12,7 @@ from typing import Any
 from msgspec import UNSET
 from msgspec.structs import asdict
 
+from hearth.core.e2ee.allowlist import require_allowed
 from hearth.core.errors import (
     ACCOUNT_DISABLED,
     MISSING_PERMISSIONS,
@@ -90,6 +93,8 @@ async def enforce_sanctions(scope: GuildScope, operation: Operation, body: Any =
     if snapshot.guild is None:
         if name not in ALWAYS_ALLOWED and (error := await dm_error(scope, member.user_id, name)):
             raise error
+        if snapshot.channels[scope.aggregate.id].roster is not None:
+            require_allowed(name, body)
     elif error := await sanction_error(runtime, snapshot, member):
         if name not in ALWAYS_ALLOWED and not _is_harmless(scope, member, error.error, name, body):
             raise error

@@ -21,6 +21,8 @@ class MessageState:
         """Per guild: held while messages move between the log and their retained copies."""
         self.unchanged_keys = set[tuple[int, int]]()
         """The channel and message IDs that a move is reading. A log entry removes its key."""
+        self.starting_encryption = set[int]()
+        """The DMs whose first roster is being stored. They accept no message meanwhile."""
         self.delivery_locks = WeakValueDictionary[tuple[int, int], asyncio.Lock]()
         """Per webhook and source message: held while a crosspost is delivered."""
         self.consumer_locks = defaultdict[str, asyncio.Lock](asyncio.Lock)

@@ -146,6 +146,8 @@ CHOICES = (
     Choice(
         "group DM removals", "recipients", f"{_USER} AND channel_id IN shared_channels", "delete"
     ),
+    Choice("encryption of DMs", "rosters", "channel_id IN shared_channels", "update insert"),
+    Choice("encryption of DMs", "channels", "guild_id IS NULL", "update", "roster"),
     Choice("blocks and friendships", "relationships", _PAIR),
     Choice("user notes", "notes", _PAIR),
     Choice("deletions of characters", "characters", _USER, "delete", optional=True),
@@ -172,7 +174,7 @@ CHOICES = (
         "scheduled_messages",
         _USER,
         "delete update",
-        "content due_at_ms public",
+        "content due_at_ms public ciphertext roster",
     ),
     Choice("email delivery status", "letters", _USER, "delete"),
     Choice("message deletions", "erased_messages", "true", "insert"),

@@ -32,7 +32,7 @@ from hearth.store.metadata.queries.claims import AUTHOR_TABLES
 from hearth.store.metadata.queries.commands import COMMAND_PERMISSIONS, COMMANDS
 from hearth.store.metadata.queries.devices import DEVICE_USES, DEVICES
 from hearth.store.metadata.queries.dm_keys import DM_CARDS, DM_KEY_FILES
-from hearth.store.metadata.queries.dms import RECIPIENTS
+from hearth.store.metadata.queries.dms import RECIPIENTS, ROSTERS
 from hearth.store.metadata.queries.email import (
     DIGESTS,
     EMAIL_ADDRESSES,
@@ -135,6 +135,7 @@ TABLES: tuple[Table[Any], ...] = (
     READ_STATES,
     MENTIONS,
     RECIPIENTS,
+    ROSTERS,
     OPERATOR_LOG,
     ALERTS,
     KEPT_RESTRICTIONS,

@@ -20,6 +20,7 @@ from hearth.core.bots.request_log import RequestLog, RequestLogEntry
 from hearth.core.community.archive.models import ArchiveConsent
 from hearth.core.community.role_menus.models import AutoRole
 from hearth.core.e2ee.keys import DmCard, DmKeyFile
+from hearth.core.e2ee.rosters import StoredRoster
 from hearth.core.guilds.audit_log import AuditEntry
 from hearth.core.guilds.bans import Ban, BanSweep
 from hearth.core.guilds.channels import Channel, ChannelBridge, Overwrite, Temporary
@@ -296,7 +297,8 @@ entry = AuditEntry(
     overwrites=(Overwrite(GUILD, 0, 0, 1024),),
 )
 operator_entry = AuditEntry(id=1011, guild_id=GUILD, user_id=None, action_type=20, target_id=None)
-dm = Channel(id=1008, guild_id=None, type=1, name="", pair=f"{ANN}-{BOB}", icon="i2")
+dm = Channel(id=1008, guild_id=None, type=1, name="", pair=f"{ANN}-{BOB}", icon="i2", roster="ab")
+roster = StoredRoster(channel_id=1008, position=1, text="{}\nAA==\n")
 ann_recipient = Recipient(channel_id=1008, user_id=ANN, joined_at_ms=EPOCH_MS, open=True)
 bob_recipient = Recipient(channel_id=1008, user_id=BOB, joined_at_ms=EPOCH_MS, greeting_only=True)
 operator_log_entry = OperatorLogEntry(
@@ -389,6 +391,8 @@ scheduled_message = ScheduledMessage(
     public=True,
     restricted=True,
     character=PostedCharacter(1008, "Mira", "ab"),
+    ciphertext=b"\x00\xff",
+    roster="ab",
 )
 character = Character(
     id=1008, user_id=ANN, name="Mira", avatar="ab", tags=(CharacterTag("[", "]"),), source="abcde"
@@ -789,6 +793,7 @@ ENTITIES: list[Struct] = [
     saved_message,
     scheduled_message,
     scheduled_login,
+    roster,
     character,
     pin_ack,
     notification_settings,
@@ -895,6 +900,7 @@ async def stored_entities(directory: SqlMetadataStore) -> list[Struct]:
     found += [*await directory.guild_invites(GUILD), *await stored_welcomes(directory)]
     for private in await directory.open_dms(ANN):
         found += [private.channel, *private.recipients]
+        found += await directory.rosters(private.channel.id)
     found += [*await directory.operator_log(10), *await directory.alerts()]
     found += await directory.kept_restrictions([kept_restriction.id])
     found += [

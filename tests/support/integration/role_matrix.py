@@ -147,6 +147,7 @@ def signed_in(status: int) -> dict[str, int]:
     return dict.fromkeys(ROLES, status) | {"anonymous": 401}
 
 
+IN_CONVERSATION = in_channel(50024, 50024) | {"bot": 20001}
 OWNER = in_guild(50013) | {"bot": 20001}
 BOTS = dict.fromkeys(ROLES, 20002) | {"anonymous": 401, "bot": 200}
 PEOPLE = dict.fromkeys(ROLES, 204) | {"anonymous": 401, "bot": 20001}
@@ -1281,6 +1282,9 @@ REST: dict[str, Row] = {
     "update_call": Row(in_channel(50024, 50024), body={}, prepare=a_channel),
     "ring_call": Row(in_channel(50024, 50024), body={}, prepare=a_channel),
     "stop_ringing": Row(in_channel(50024, 50024), body={}, prepare=a_channel),
+    "list_rosters": Row(IN_CONVERSATION, prepare=a_channel),
+    "create_roster": Row(IN_CONVERSATION, body={"roster": ""}, prepare=a_channel),
+    "request_encryption": Row(IN_CONVERSATION, prepare=a_channel),
     "look_up_search_users": Row(people(200)),
     "search_my_guilds_members": Row(people(200), query={"query": "v"}),
     "global_search": Row(people(200), query={"content": "x"}),

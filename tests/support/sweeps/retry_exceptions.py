@@ -17,6 +17,7 @@ WITHOUT_POLICY = {
         logout_auth_sessions poll_expire register_device revoke_oauth2_token ring_call
         set_guild_mfa_level stop_ringing trigger_typing_indicator approve_login_code
         claim_login_code remove_review_item check_feed withdraw_knock
+        create_roster request_encryption
         restore_my_former_guild erase_my_former_guild import_characters publish_dm_card
     """,
     "nobody else sees its result, which expires unless it is used": """

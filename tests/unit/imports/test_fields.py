@@ -47,6 +47,7 @@ FATES: list[tuple[str | type[Struct], type[Struct], dict[str, str]]] = [
         {
             "converted": "author_id channel_id edited_at_ms forward reference roll stickers via",
             "belongs to this server": "bridge call keeps_unread moves own_time_ms public",
+            "only in DMs": "ciphertext",
         },
     ),
     (

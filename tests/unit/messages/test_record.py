@@ -132,6 +132,7 @@ WRITTEN = {
     "message-v1-roll.bin": structs.replace(
         PLAIN, roll=(DiceTerm(sign=1, count=2, sides=6, keep=1, faces=(4, 2)),), roll_number=3
     ),
+    "message-v1-ciphertext.bin": structs.replace(PLAIN, content="", ciphertext=b"age\x00\xff"),
     "message-v1-webhook-creator.bin": structs.replace(PLAIN, via=WebhookOrigin(3, creator_id=4)),
     "message-v1-greeting.bin": structs.replace(PLAIN, via=WebhookOrigin(3, is_greeting=True)),
     "message-v1-interaction-private.bin": structs.replace(
@@ -162,6 +163,7 @@ TODAY = {
     "message-v1-page.bin",
     "message-v1-character.bin",
     "message-v1-roll.bin",
+    "message-v1-ciphertext.bin",
 }
 
 

@@ -80,7 +80,7 @@ def test_each_audited_field_has_a_label() -> None:
 def test_each_system_message_has_a_text() -> None:
     cases = re.findall(r"case (\d+):", (SOURCES / "parts/messages/systemSentence.ts").read_text())
     known = {*map(int, cases), *USER_MESSAGE_TYPES, MessageType.AUTO_MODERATION_ACTION}  # A card.
-    known.add(MessageType.MESSAGES_MOVED)  # The API shows it as an ordinary message.
+    known |= {kind for kind in MessageType if kind >= 1000}  # They appear as ordinary messages.
     missing = [kind for kind in MessageType if kind not in known]
     assert not missing, (
         f"The web client has no text for {missing}. In hearth/web/src/parts/messages/, add a case"

@@ -19,6 +19,7 @@ from msgspec.structs import replace
 
 from hearth.actions.messages.files.assets import local_image_url
 from hearth.actions.messages.files.quotas import charge_recent_bytes, require_storage_quota
+from hearth.core.e2ee.ciphertext import AGE_INTRO, MAX_OPAQUE_ATTACHMENTS, OPAQUE_TYPE
 from hearth.core.errors import (
     FILE_TOO_LARGE,
     STORAGE_FULL,
@@ -82,6 +83,8 @@ async def receive_upload(
     chunks: AsyncIterable[bytes],
     max_bytes: int | None = None,
     check: Callable[[int], Awaitable[object]] | None = None,
+    *,
+    is_opaque: bool = False,
 ) -> Upload:
     """Store an upload, and detect its type, dimensions and placeholder.
 
@@ -89,12 +92,11 @@ async def receive_upload(
     Rejects files that are too large, have a forbidden type, or exceed the user's hourly quota.
     `user_id` is None if the quota was already charged. `check` gets the size so far, while the file
     arrives and before it is stored. If it raises, nothing is stored.
+
+    An opaque file must be an age file. Only its sender can strip it and apply the type limits.
     """
-    max_bytes = (
-        runtime.settings.media.file_bytes
-        if max_bytes is None
-        else min(max_bytes, runtime.settings.media.file_bytes)
-    )
+    limit = runtime.settings.media.max_upload_bytes(is_opaque=is_opaque)
+    max_bytes = limit if max_bytes is None else min(max_bytes, limit)
     head = b""
 
     async def metered() -> AsyncIterator[bytes]:
@@ -109,6 +111,8 @@ async def receive_upload(
                 await check(size)
                 checked_at = runtime.clock.now()
             yield chunk
+        if is_opaque and not head.startswith(AGE_INTRO):
+            raise invalid_form(((part,), "FILE_NOT_ENCRYPTED", "Must be an age file."))
         if check is not None:
             await check(size)
         if user_id is not None:
@@ -123,13 +127,16 @@ async def receive_upload(
         raise ApiError(STORAGE_FULL) from bad
     except StorageError as error:
         raise error.to_api_error() from error
-    if content is None:
+    if is_opaque:
+        content = MediaInfo(content_type=OPAQUE_TYPE)
+    elif content is None:
         kind = sniff_image_type(head)
         content = MediaInfo(
             content_type=_guess_content_type(filename, declared_type)
             or (kind and IMAGE_MIME_TYPES[kind])
         )
-    _check_type(runtime, part, filename, content.content_type)
+    if not is_opaque:
+        _check_type(runtime, part, filename, content.content_type)
     return Upload(
         part=part, filename=filename, blob=blob.hash, size=blob.size, **media_fields(content)
     )
@@ -250,7 +257,7 @@ async def prepare_attachments(
     """Resolve a request's attachments against the existing ones (`before`), without storing them.
 
     If the body omits `attachments`, all existing files are kept; otherwise only the listed ones.
-    Unlisted uploads are appended. Rejects unknown files, more than ten files, and new files without
+    Unlisted uploads are appended. Rejects unknown files, too many files, and new files without
     the `needs` permissions.
     """
     if body.attachments is UNSET and not scope.uploads:
@@ -273,8 +280,9 @@ async def prepare_attachments(
         else:
             raise _unknown_file_error(i, "id")
     files += [(upload, AttachmentRequest()) for upload in uploads.values()]
-    if len(files) > MAX_ATTACHMENTS:
-        text = f"Must be {MAX_ATTACHMENTS} or fewer in length."
+    max_files = MAX_ATTACHMENTS if scope.channel.roster is None else MAX_OPAQUE_ATTACHMENTS
+    if len(files) > max_files:
+        text = f"Must be {max_files} or fewer in length."
         raise invalid_form((("attachments",), "BASE_TYPE_MAX_LENGTH", text))
     new = [file[0] for file in files if isinstance(file, tuple)]
     used = [upload for upload in new if isinstance(upload, PendingUpload)]
@@ -306,6 +314,8 @@ async def _require_completed_upload(scope: ChannelScope, name: str, index: int) 
     expected = scope.channel.id, scope.caller.user_id
     if upload is None or not upload.blob or (upload.channel_id, upload.user_id) != expected:
         raise _unknown_file_error(index, "uploaded_filename")
+    if scope.channel.roster is not None and not upload.is_opaque:  # It predates the encryption.
+        raise _unknown_file_error(index, "uploaded_filename")
     return upload
 
 
@@ -333,7 +343,8 @@ def _build_attachment(
     assert upload.blob is not None
     name = request.filename or upload.filename
     # The message may give the file another name, and the allowed types may have changed.
-    _check_type(scope.runtime, "attachments", name, upload.content_type)
+    if scope.channel.roster is None:
+        _check_type(scope.runtime, "attachments", name, upload.content_type)
     filename = url_filename(name)
     attachment = Attachment(
         id=scope.runtime.make_id(),

@@ -17,10 +17,10 @@ from hearth.actions.messages.files.pending_uploads import (
     require_pending_upload,
     require_writable,
 )
+from hearth.core.e2ee.ciphertext import MAX_OPAQUE_ATTACHMENTS
 from hearth.core.errors import FILE_TOO_LARGE, UNKNOWN_UPLOAD, ApiError
 from hearth.core.messages.files.attachments import (
     DIRECT_UPLOAD_PREFIX,
-    MAX_ATTACHMENTS,
     AttachmentRequest,
     PendingUpload,
     Upload,
@@ -39,7 +39,7 @@ async def ingest_referenced_uploads(runtime: Runtime, user_id: int, body: object
     """Ingest the user's direct uploads that a request's `attachments` refer to."""
     message = getattr(body, "message", None) or body  # A post has its files in its first message.
     requests: list[object] = getattr(message, "attachments", None) or []
-    for request in requests[:MAX_ATTACHMENTS]:
+    for request in requests[:MAX_OPAQUE_ATTACHMENTS]:
         if isinstance(request, AttachmentRequest) and request.uploaded_filename:
             try:
                 await ingest_upload(runtime, request.uploaded_filename, user_id)

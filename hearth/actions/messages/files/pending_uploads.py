@@ -16,6 +16,7 @@ from hearth.actions.messages.files.attachments import (
     require_caller_quota,
 )
 from hearth.actions.messages.files.quotas import storage_quotas
+from hearth.core.e2ee.ciphertext import OPAQUE_TYPE
 from hearth.core.encryption import unseal_ticket
 from hearth.core.errors import (
     FILE_TOO_LARGE,
@@ -75,7 +76,9 @@ class UploadChange(Struct):
 async def create_attachments(scope: MessageScope, body: UploadsCreate) -> UploadTargetsObject:
     """Request a URL for each file, to upload with PUT or tus. Attach the uploads within a day."""
     runtime = scope.runtime
-    if any(request.file_size > runtime.settings.media.file_bytes for request in body.files):
+    is_opaque = scope.channel.roster is not None
+    max_bytes = runtime.settings.media.max_upload_bytes(is_opaque=is_opaque)
+    if any(request.file_size > max_bytes for request in body.files):
         raise ApiError(FILE_TOO_LARGE)
     direct = (
         runtime.files.presigner
@@ -101,6 +104,7 @@ async def create_attachments(scope: MessageScope, body: UploadsCreate) -> Upload
             created_at_ms=runtime.wall_ms(),
             filename=request.filename,
             size=request.file_size,
+            content_type=OPAQUE_TYPE if is_opaque else None,
             epoch=int(request in direct_files),
         )
         for request in body.files
@@ -199,7 +203,15 @@ async def receive_announced(
     payer_id = None if is_charged else upload.user_id
     with on_behalf_of(upload.user_id):
         return await receive_upload(
-            runtime, payer_id, "file", upload.filename, None, chunks, upload.size, check
+            runtime,
+            payer_id,
+            "file",
+            upload.filename,
+            None,
+            chunks,
+            upload.size,
+            check,
+            is_opaque=upload.is_opaque,
         )
 
 

@@ -62,7 +62,7 @@ async def collect_changes(runtime: Runtime, changes: IndexChanges, rows: list[Jo
 async def build_documents(
     runtime: Runtime, messages: Sequence[Message], pins: Container[int]
 ) -> list[SearchDocument]:
-    """Return the documents of these messages. System messages have none."""
+    """Return the documents of these messages. System and encrypted messages have none."""
     documents: list[SearchDocument] = []
     await runtime.load_users(author_ids(messages))
     referenced = await fetch_referenced(runtime, messages)
@@ -73,7 +73,7 @@ async def build_documents(
                 await asyncio.sleep(0)
         elif i:  # The longest message takes tens of milliseconds.
             await runtime.load.yield_if_due()
-        if message.type not in USER_MESSAGE_TYPES:
+        if message.type not in USER_MESSAGE_TYPES or message.ciphertext is not None:
             continue
         channel_id = message.channel_id
         aggregate_id = runtime.cached_aggregate_id_of(channel_id) or await runtime.aggregate_id_of(

@@ -37,7 +37,7 @@ class DmChannelCreate(Event):
 
 @wire_name("PrivateChannelUpdate")
 class DmChannelUpdate(DmChannelCreate):
-    """A group DM's name, icon or owner changed."""
+    """A DM's roster, or a group's name, icon or owner changed."""
 
     name: ClassVar[str] = "CHANNEL_UPDATE"
 

@@ -5,6 +5,7 @@ from typing import Annotated
 
 from msgspec import UNSET, Meta, Struct, UnsetType
 
+from hearth.core.e2ee.rosters import RosterText
 from hearth.core.guilds.channels import Channel, ChannelType
 from hearth.core.guilds.members import Member, Nick
 from hearth.core.serialization import Form, Snowflake, timestamp
@@ -66,6 +67,8 @@ class DmChannelObject(Struct, gc=False, kw_only=True):
     icon: str | UnsetType | None = UNSET
     owner_id: str | UnsetType = UNSET
     nicks: list[dict[str, str]] | UnsetType = UNSET
+    roster: str | UnsetType = UNSET
+    """The hash of the latest roster, if the conversation is end-to-end encrypted."""
 
 
 def dm_channel_object(
@@ -82,6 +85,7 @@ def dm_channel_object(
         recipients=[user_json(user) for user in others],
         flags=channel.flags,
         last_pin_timestamp=None if last_pin_ms is None else timestamp(last_pin_ms),
+        roster=channel.roster or UNSET,
     )
     if channel.type == ChannelType.GROUP_DM:
         rendered.name = channel.name or None
@@ -123,3 +127,5 @@ class RecipientPut(Form, kw_only=True):
 
     access_token: str | None = None
     nick: Nick | None = None
+    roster: RosterText | None = None
+    """The signed roster that adds the user. An encrypted group requires it."""

@@ -109,7 +109,7 @@ def redact_action(action: ModeratorAction) -> ModeratorAction:
 def redact_report(report: Report, user_id: int, *, purge: bool) -> Report:
     """Return a report without a user's profile, and with `purge` without their messages."""
     text: dict[str, Any] = (
-        {"content": DELETED_NAME, "files": (), "attachments": ()} if purge else {}
+        {"content": DELETED_NAME, "files": (), "attachments": (), "signed": ""} if purge else {}
     )
     context = tuple(
         replace(quote, author_name=DELETED_NAME, **text) if quote.author_id == user_id else quote

@@ -13,6 +13,7 @@ from urllib.parse import quote, urlencode
 
 from msgspec import UNSET, Meta, Struct, UnsetType
 
+from hearth.core.e2ee.ciphertext import OPAQUE_TYPE, is_opaque_name, max_encrypted_bytes
 from hearth.core.encryption import keyed_hash
 from hearth.core.messages.files.filenames import display_filename, url_filename
 from hearth.core.messages.files.media_headers import MediaInfo
@@ -95,6 +96,11 @@ class PendingUpload(MediaInfo, frozen=True, gc=False, kw_only=True):
     """The number of the newest resumable request, which alone may write. 0 until it begins."""
 
     @property
+    def is_opaque(self) -> bool:
+        """Whether it was announced as an encrypted file. Others get no type until they arrive."""
+        return self.content_type == OPAQUE_TYPE and is_opaque_name(self.filename)
+
+    @property
     def reserved_bytes(self) -> int:
         """The upload's share of its sender's storage quotas: its full size, once it begins."""
         return self.size if self.epoch or self.blob is not None else 0
@@ -159,6 +165,10 @@ class MediaLimits(Struct, frozen=True, kw_only=True):
     guild_bytes: int = 0
     allowed: tuple[str, ...] = ()
     denied: tuple[str, ...] = ()
+
+    def max_upload_bytes(self, *, is_opaque: bool) -> int:
+        """Return the size limit of a file, which doesn't count the overhead of encryption."""
+        return max_encrypted_bytes(self.file_bytes) if is_opaque else self.file_bytes
 
     def allows(self, filename: str, content_type: str | None) -> bool:
         """Return whether messages may have a file of this name, as written, and of this type."""

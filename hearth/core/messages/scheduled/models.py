@@ -4,6 +4,7 @@ from collections.abc import Iterable
 
 from msgspec import UNSET, Struct, UnsetType
 
+from hearth.core.e2ee.ciphertext import PLACEHOLDER, Ciphertext, RosterHash, ciphertext_problems
 from hearth.core.messages.characters import (
     PostedCharacter,
     PostedCharacterObject,
@@ -12,9 +13,9 @@ from hearth.core.messages.characters import (
 from hearth.core.messages.expressions.stickers import StickerItem, StickerItemObject, sticker_item
 from hearth.core.messages.files.attachments import Attachment, AttachmentObject
 from hearth.core.messages.models import (
-    AttachmentRequests,
     MessageCreateForm,
     StickerIds,
+    UserAttachments,
     UserContent,
 )
 from hearth.core.serialization import Form, Nonce, Snowflake, parse_timestamp, timestamp
@@ -52,6 +53,9 @@ class ScheduledMessage(Struct, frozen=True, gc=False, kw_only=True):
     restricted: bool = False
     """Whether the channel had fewer readers than its side on Discord when the text was written."""
     character: PostedCharacter | None = None
+    ciphertext: bytes | None = None
+    roster: str | None = None
+    """The hash of the roster that `ciphertext` is for. Any other one holds the message."""
 
 
 class ScheduledForm(MessageCreateForm, kw_only=True):
@@ -90,6 +94,7 @@ class ScheduledMessageObject(Struct, gc=False, kw_only=True):
     attachments: tuple[AttachmentObject, ...]
     sticker_items: list[StickerItemObject]
     character: PostedCharacterObject | UnsetType = UNSET
+    ciphertext: bytes | UnsetType = UNSET
 
 
 class ScheduleCreate(Form, kw_only=True):
@@ -104,17 +109,20 @@ class ScheduleCreate(Form, kw_only=True):
     content: UserContent = ""
     reply_to: Snowflake | None = None
     ping: bool = True
-    attachments: AttachmentRequests | None = None
+    attachments: UserAttachments | None = None
     sticker_ids: StickerIds | None = None
     character_id: Snowflake | None = None
     nonce: Nonce | None = None
     enforce_nonce: bool | None = None
     archive_consent: bool = True
+    ciphertext: Ciphertext | None = None
+    roster: RosterHash | None = None
 
     def problems(self) -> Iterable[FormProblem]:
         """Check the time, and that the message is not empty."""
         yield from _time_problems(self.scheduled_at)
-        if not (self.content.strip() or self.attachments or self.sticker_ids):
+        yield from ciphertext_problems(self.ciphertext)
+        if not (self.content.strip() or self.attachments or self.sticker_ids or self.ciphertext):
             yield EMPTY_CONTENT_PROBLEM
 
 
@@ -124,10 +132,13 @@ class ScheduleEdit(Form, kw_only=True):
     scheduled_at: str | UnsetType = UNSET
     content: UserContent | UnsetType = UNSET
     archive_consent: bool = True
+    ciphertext: Ciphertext | None = None
+    roster: RosterHash | None = None
 
     def problems(self) -> Iterable[FormProblem]:
-        """Check the time."""
-        return _time_problems(self.scheduled_at)
+        """Check the time and the ciphertext."""
+        yield from _time_problems(self.scheduled_at)
+        yield from ciphertext_problems(self.ciphertext)
 
 
 EMPTY_CONTENT_PROBLEM: FormProblem = (("content",), "BASE_TYPE_REQUIRED", "This field is required")
@@ -148,11 +159,12 @@ def scheduled_message_object(
         id=str(message.id),
         channel_id=str(message.channel_id),
         scheduled_at=timestamp(message.due_at_ms),
-        content=message.content,
+        content=message.content if message.ciphertext is None else PLACEHOLDER,
         reply_to=None if message.reply_to is None else str(message.reply_to),
         ping=message.ping,
         error=None if code is None else SendError(code, message.error or ""),
         attachments=files,
         sticker_items=[sticker_item(sticker) for sticker in message.stickers],
         character=posted_character_object(message.character) if message.character else UNSET,
+        ciphertext=message.ciphertext or UNSET,
     )

@@ -2,8 +2,9 @@
 
 from typing import Annotated, Any, Literal
 
-from msgspec import Meta, Struct
+from msgspec import UNSET, Meta, Struct, UnsetType
 
+from hearth.core.e2ee.reports import SignedText
 from hearth.core.ids import created_ms
 from hearth.core.messages.files.attachments import Attachment, AttachmentObject
 from hearth.core.moderation.notices import NoticeObject
@@ -30,6 +31,10 @@ class QuotedMessage(Struct, frozen=True, gc=False, kw_only=True):
     files: tuple[str, ...] = ()
     attachments: tuple[Attachment, ...] = ()
     age_restricted: bool = False
+    is_verified: bool | None = None
+    """For an encrypted message, whether its author has signed the text that was disclosed."""
+    signed: str = ""
+    """That text, which has the keys of `attachments`, and goes with them."""
 
 
 class Report(Struct, frozen=True, gc=False, kw_only=True):
@@ -102,6 +107,10 @@ class QuoteObject(Struct, gc=False, kw_only=True):
     files: tuple[str, ...]
     attachments: tuple[AttachmentObject, ...] = ()
     age_restricted: bool = False
+    is_verified: bool | UnsetType = UNSET
+    """Present for an encrypted message. If false, `content` is only the reporter's word."""
+    signed: str | UnsetType = UNSET
+    """The signed text that the reporter has disclosed. It has the keys of `attachments`."""
 
 
 class Case(Struct, gc=False, kw_only=True):
@@ -202,10 +211,16 @@ Text = Annotated[str, Meta(max_length=1000)]
 
 
 class ReportCreate(Struct, kw_only=True):
-    """Body of report_message and report_member."""
+    """Body of report_member."""
 
     category: Literal["spam", "harassment", "hate", "sexual", "danger", "other"]
     comment: Text = ""
+
+
+class MessageReportCreate(ReportCreate, kw_only=True):
+    """Body of report_message. `signed` is the decrypted, signed text of an encrypted message."""
+
+    signed: SignedText = ""
 
 
 class ReportDecision(Struct, kw_only=True):

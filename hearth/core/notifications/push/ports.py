@@ -29,6 +29,8 @@ class Notification(Struct, frozen=True, gc=False, kw_only=True, omit_defaults=Tr
     """Other tags that were read elsewhere, and when. The device closes their notifications."""
     is_missed_call: bool = False
     """A missed call is delivered like a DM."""
+    placeholder: str = ""
+    """The part of `body` that the device may replace with an encrypted message's text."""
 
     @property
     def device_kind(self) -> str:

@@ -49,7 +49,15 @@ def build_web_push_payload(
         fields["data"]["dismiss"] = dict(notification.dismiss)
     if notification.icon and text:
         fields["icon"] = origin + notification.icon
-    content = {"web_push": 8030, "notification": fields, "app_badge": notification.badge}
+    content: dict[str, Any] = {
+        "web_push": 8030,
+        "notification": fields,
+        "app_badge": notification.badge,
+    }
+    if notification.placeholder and text:
+        fields["data"] |= {"encrypted": True, "placeholder": notification.placeholder}
+        # Safari wakes the service worker only for a mutable push. Its versions differ on the place.
+        fields["mutable"] = content["mutable"] = True
     payload = encode(content)
     while len(payload) > max_bytes and body:
         # Characters take one to six bytes here.

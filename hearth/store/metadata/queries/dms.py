@@ -2,6 +2,7 @@
 
 from collections.abc import Collection
 
+from hearth.core.e2ee.rosters import StoredRoster
 from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.dms.models import DmChannel, Recipient
 from hearth.store.metadata.base import BaseQueries
@@ -11,6 +12,7 @@ from hearth.store.metadata.tables import Table, group_rows
 from hearth.store.sql.database import Deferred, SqlConnection, Value
 
 RECIPIENTS = Table(Recipient, "recipients", ["channel_id", "user_id"])
+ROSTERS = Table(StoredRoster, "rosters", ["channel_id", "position"])
 
 
 def _request_dms(
@@ -97,3 +99,12 @@ class DmQueries(BaseQueries):
     async def dm_by_pair(self, pair: str) -> int | None:
         """Return the ID of the DM with this `dm_pair_key`."""
         return await self._value("SELECT id FROM channels WHERE pair = ?", pair)
+
+    async def rosters(self, channel_id: int) -> list[StoredRoster]:
+        """Return a DM's rosters, oldest first."""
+        return await self._many(ROSTERS, "WHERE channel_id = ? ORDER BY position", channel_id)
+
+    async def latest_roster(self, channel_id: int) -> StoredRoster | None:
+        """Return a DM's newest roster."""
+        clause = "WHERE channel_id = ? ORDER BY position DESC LIMIT 1"
+        return next(iter(await self._few(ROSTERS, clause, channel_id)), None)

@@ -15,7 +15,7 @@ class ScheduledMessageQueries(BaseQueries):
     async def scheduled_messages(self, user_id: int) -> list[ScheduledMessage]:
         """Return a user's scheduled messages by time."""
         clause = "WHERE user_id = ? ORDER BY due_at_ms, id"
-        return await self._many(SCHEDULED_MESSAGES, clause, user_id)
+        return await self._few(SCHEDULED_MESSAGES, clause, user_id)
 
     async def due_messages(
         self, wall_ms: int, limit: int, partitions: PartitionFilter = None

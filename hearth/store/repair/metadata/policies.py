@@ -185,6 +185,7 @@ POLICIES = {
         " json_each('[' || replace(pair, '-', ',') || ']') u"
         f" WHERE c.type = {ChannelType.DM:d} AND pair NOT GLOB '*[^0-9-]*'",
     ),
+    "rosters": _bookkeeping("rosters of encrypted DMs"),
     "thread_members": Policy("thread memberships", template={"joined_at_ms": 0}),
     "thread_counts": _bookkeeping("message counts of threads"),
     "invites": Policy("invites"),

@@ -314,7 +314,7 @@ export type DmCardCreate = { key: string; recipient: string; previous: string | 
 
 export type DmCardObject = { card: Card | null };
 
-export type DmChannelObject = { id: string; type: number; last_message_id: string | null; recipients: Array<UserObject>; flags: number; last_pin_timestamp?: string | null; name?: string | null; icon?: string | null; owner_id?: string; nicks?: Array<{ [key: string]: string }> };
+export type DmChannelObject = { id: string; type: number; last_message_id: string | null; recipients: Array<UserObject>; flags: number; last_pin_timestamp?: string | null; name?: string | null; icon?: string | null; owner_id?: string; nicks?: Array<{ [key: string]: string }>; roster?: string };
 
 export type DmCreateForm = { recipient_id?: string | number | null; recipients?: Array<string | number> | null; access_tokens?: Array<string> | null; nicks?: { [key: string]: string | null } | null };
 
@@ -360,7 +360,7 @@ export type EmojiPatch = { name?: string; roles?: Array<string | number | null> 
 
 export type EntityMetadata = { location?: string | null };
 
-export type Error = { message: string; code: 0 | 10002 | 10003 | 10004 | 10005 | 10006 | 10007 | 10008 | 10009 | 10011 | 10013 | 10014 | 10015 | 10026 | 10029 | 10031 | 10057 | 10060 | 10061 | 10062 | 10063 | 10065 | 10066 | 10067 | 10070 | 10097 | 10129 | 20001 | 20002 | 20013 | 20016 | 20024 | 30001 | 30002 | 30003 | 30004 | 30005 | 30007 | 30008 | 30010 | 30013 | 30016 | 30018 | 30019 | 30031 | 30032 | 30033 | 30034 | 30038 | 30039 | 30045 | 30047 | 30058 | 30060 | 40005 | 40006 | 40007 | 40011 | 40032 | 40033 | 40060 | 40061 | 40067 | 40069 | 50001 | 50002 | 50003 | 50004 | 50005 | 50006 | 50007 | 50008 | 50009 | 50013 | 50014 | 50020 | 50021 | 50024 | 50025 | 50026 | 50027 | 50028 | 50033 | 50034 | 50035 | 50041 | 50045 | 50055 | 50068 | 50074 | 50081 | 50083 | 50109 | 50142 | 50159 | 50160 | 50161 | 50162 | 50167 | 50168 | 50173 | 60001 | 60002 | 60003 | 60008 | 60011 | 80000 | 80002 | 80003 | 80004 | 80006 | 80007 | 90001 | 110000 | 130000 | 150006 | 160002 | 160004 | 160005 | 160006 | 160011 | 160014 | 180000 | 200000 | 200001 | 220001 | 220002 | 220003 | 350000 | 500000 | 520001 | 520003 | 520006 | 990001 | 990002 | 990003 | 990004 | 990005 | 990020 | 990021 | 990022 | 990050 | 990051 | 990052 | 990053 | 990101 | 990102 | 990201 | 990202 | 990203 | 990204 | 990205 | 990206 | 990207 | 990208 | 990401 | 990402 | 990403 | 990404 | 990601 | 990651 | 990652 | 990731 | 990732 | 990751 | 990752 | 990753 | 990760 | 990801 | 990802 | 990803 | 990804 | 990805 | 990901 | 991001; errors?: FormErrors };
+export type Error = { message: string; code: 0 | 10002 | 10003 | 10004 | 10005 | 10006 | 10007 | 10008 | 10009 | 10011 | 10013 | 10014 | 10015 | 10026 | 10029 | 10031 | 10057 | 10060 | 10061 | 10062 | 10063 | 10065 | 10066 | 10067 | 10070 | 10097 | 10129 | 20001 | 20002 | 20013 | 20016 | 20024 | 30001 | 30002 | 30003 | 30004 | 30005 | 30007 | 30008 | 30010 | 30013 | 30016 | 30018 | 30019 | 30031 | 30032 | 30033 | 30034 | 30038 | 30039 | 30045 | 30047 | 30058 | 30060 | 40005 | 40006 | 40007 | 40011 | 40032 | 40033 | 40060 | 40061 | 40067 | 40069 | 50001 | 50002 | 50003 | 50004 | 50005 | 50006 | 50007 | 50008 | 50009 | 50013 | 50014 | 50020 | 50021 | 50024 | 50025 | 50026 | 50027 | 50028 | 50033 | 50034 | 50035 | 50041 | 50045 | 50055 | 50068 | 50074 | 50081 | 50083 | 50109 | 50142 | 50159 | 50160 | 50161 | 50162 | 50167 | 50168 | 50173 | 60001 | 60002 | 60003 | 60008 | 60011 | 80000 | 80002 | 80003 | 80004 | 80006 | 80007 | 90001 | 110000 | 130000 | 150006 | 160002 | 160004 | 160005 | 160006 | 160011 | 160014 | 180000 | 200000 | 200001 | 220001 | 220002 | 220003 | 350000 | 500000 | 520001 | 520003 | 520006 | 990001 | 990002 | 990003 | 990004 | 990005 | 990020 | 990021 | 990022 | 990050 | 990051 | 990052 | 990053 | 990101 | 990102 | 990201 | 990202 | 990203 | 990204 | 990205 | 990206 | 990207 | 990208 | 990401 | 990402 | 990403 | 990404 | 990601 | 990651 | 990652 | 990731 | 990732 | 990751 | 990752 | 990753 | 990760 | 990801 | 990802 | 990803 | 990804 | 990805 | 990901 | 991001 | 991011 | 991012 | 991013; errors?: FormErrors };
 
 export type EventCreate = { description?: string | null; image?: string | null; scheduled_end_time?: string | null; privacy_level?: 2; channel_id?: string | number | null; entity_metadata?: EntityMetadata | null; recurrence_rule?: RecurrenceForm | null; name: string; scheduled_start_time: string; entity_type: 1 | 2 | 3 };
 
@@ -418,7 +418,7 @@ export type FoundMemberObject = { guild_id: string; member: MemberObject };
 
 export type FoundMembersObject = { members: Array<FoundMemberObject>; unavailable_ids: Array<string> };
 
-export type FoundMessageObject = { id: string; type: number; channel_id: string; author: UserObject; content: string; timestamp: string; edited_timestamp: string | null; tts: boolean; mention_everyone: boolean; mentions: Array<UserObject>; mention_roles: Array<string>; embeds: Array<EmbedObject>; flags: number; attachments: Array<AttachmentObject>; components: unknown; pinned: boolean; reactions?: Array<ReactionObject>; sticker_items?: Array<StickerItemObject>; nonce?: string | number; message_reference?: MessageReferenceObject; referenced_message?: MessageObject | null; guild_id?: string; member?: PartialMemberObject; channel_type?: number; thread?: ThreadObject; call?: CallRecordObject; webhook_id?: string; application_id?: string; interaction_metadata?: MetadataObject; interaction?: MessageInteractionObject; poll?: PollObject; message_snapshots?: Array<SnapshotObject>; bridge?: string; keeps_unread?: boolean; reaction_roles?: Array<ReactionRoleObject>; moved?: MoveNoticeObject; page?: PageObject; character?: PostedCharacterObject; roll?: RollObject; hit: boolean };
+export type FoundMessageObject = { id: string; type: number; channel_id: string; author: UserObject; content: string; timestamp: string; edited_timestamp: string | null; tts: boolean; mention_everyone: boolean; mentions: Array<UserObject>; mention_roles: Array<string>; embeds: Array<EmbedObject>; flags: number; attachments: Array<AttachmentObject>; components: unknown; pinned: boolean; reactions?: Array<ReactionObject>; sticker_items?: Array<StickerItemObject>; nonce?: string | number; message_reference?: MessageReferenceObject; referenced_message?: MessageObject | null; guild_id?: string; member?: PartialMemberObject; channel_type?: number; thread?: ThreadObject; call?: CallRecordObject; webhook_id?: string; application_id?: string; interaction_metadata?: MetadataObject; interaction?: MessageInteractionObject; poll?: PollObject; message_snapshots?: Array<SnapshotObject>; bridge?: string; keeps_unread?: boolean; reaction_roles?: Array<ReactionRoleObject>; moved?: MoveNoticeObject; page?: PageObject; character?: PostedCharacterObject; roll?: RollObject; ciphertext?: string; encryption?: "requested" | "started"; hit: boolean };
 
 export type FoundPostsObject = { threads: Array<ThreadObject>; members: Array<ThreadMemberObject>; has_more: boolean; total_results: number; first_messages?: Array<MessageObject>; users?: Array<UserObject>; matching_messages?: Array<FoundMessageObject>; doing_deep_historical_index?: boolean };
 
@@ -654,15 +654,17 @@ export type MessageCallback = { data?: WebhookExecute | null; type: 4 };
 
 export type MessageCount = { count: number; capped: boolean };
 
-export type MessageCreateForm = { content?: string | null; embeds?: Array<Embed> | null; allowed_mentions?: AllowedMentions | null; flags?: string | number | null; attachments?: Array<AttachmentRequest> | null; components?: Array<ActionRow | SectionComponent | TextDisplay | MediaGallery | FileDisplay | Separator | Collapsible | Container> | null; sticker_ids?: Array<string | number> | null; poll?: PollCreate | null; nonce?: string | number | null; enforce_nonce?: boolean | null; tts?: boolean | null; message_reference?: ReferenceRequest | null; shared_client_theme?: unknown; character_id?: string | number | null; last_read_id?: string | number | null; archive_consent?: boolean; bridge_consent?: boolean; first_attempt_ms?: number | null; written_after_id?: string | number | null; roll?: boolean };
+export type MessageCreateForm = { content?: string | null; embeds?: Array<Embed> | null; allowed_mentions?: AllowedMentions | null; flags?: string | number | null; attachments?: Array<AttachmentRequest> | null; components?: Array<ActionRow | SectionComponent | TextDisplay | MediaGallery | FileDisplay | Separator | Collapsible | Container> | null; sticker_ids?: Array<string | number> | null; poll?: PollCreate | null; nonce?: string | number | null; enforce_nonce?: boolean | null; tts?: boolean | null; message_reference?: ReferenceRequest | null; shared_client_theme?: unknown; character_id?: string | number | null; last_read_id?: string | number | null; archive_consent?: boolean; bridge_consent?: boolean; first_attempt_ms?: number | null; written_after_id?: string | number | null; roll?: boolean; ciphertext?: string | null; roster?: string | null };
 
-export type MessageEdit = { content?: string | null; embeds?: Array<Embed> | null; allowed_mentions?: AllowedMentions | null; flags?: string | number | null; attachments?: Array<AttachmentRequest> | null; components?: Array<ActionRow | SectionComponent | TextDisplay | MediaGallery | FileDisplay | Separator | Collapsible | Container> | null; sticker_ids?: Array<string | number> | null; archive_consent?: boolean; page_version_id?: string | number };
+export type MessageEdit = { content?: string | null; embeds?: Array<Embed> | null; allowed_mentions?: AllowedMentions | null; flags?: string | number | null; attachments?: Array<AttachmentRequest> | null; components?: Array<ActionRow | SectionComponent | TextDisplay | MediaGallery | FileDisplay | Separator | Collapsible | Container> | null; sticker_ids?: Array<string | number> | null; archive_consent?: boolean; page_version_id?: string | number; ciphertext?: string | null; roster?: string | null };
 
 export type MessageInteractionObject = { id: string; type: number; name: string; user: UserObject };
 
-export type MessageObject = { id: string; type: number; channel_id: string; author: UserObject; content: string; timestamp: string; edited_timestamp: string | null; tts: boolean; mention_everyone: boolean; mentions: Array<UserObject>; mention_roles: Array<string>; embeds: Array<EmbedObject>; flags: number; attachments: Array<AttachmentObject>; components: unknown; pinned: boolean; reactions?: Array<ReactionObject>; sticker_items?: Array<StickerItemObject>; nonce?: string | number; message_reference?: MessageReferenceObject; referenced_message?: MessageObject | null; guild_id?: string; member?: PartialMemberObject; channel_type?: number; thread?: ThreadObject; call?: CallRecordObject; webhook_id?: string; application_id?: string; interaction_metadata?: MetadataObject; interaction?: MessageInteractionObject; poll?: PollObject; message_snapshots?: Array<SnapshotObject>; bridge?: string; keeps_unread?: boolean; reaction_roles?: Array<ReactionRoleObject>; moved?: MoveNoticeObject; page?: PageObject; character?: PostedCharacterObject; roll?: RollObject };
+export type MessageObject = { id: string; type: number; channel_id: string; author: UserObject; content: string; timestamp: string; edited_timestamp: string | null; tts: boolean; mention_everyone: boolean; mentions: Array<UserObject>; mention_roles: Array<string>; embeds: Array<EmbedObject>; flags: number; attachments: Array<AttachmentObject>; components: unknown; pinned: boolean; reactions?: Array<ReactionObject>; sticker_items?: Array<StickerItemObject>; nonce?: string | number; message_reference?: MessageReferenceObject; referenced_message?: MessageObject | null; guild_id?: string; member?: PartialMemberObject; channel_type?: number; thread?: ThreadObject; call?: CallRecordObject; webhook_id?: string; application_id?: string; interaction_metadata?: MetadataObject; interaction?: MessageInteractionObject; poll?: PollObject; message_snapshots?: Array<SnapshotObject>; bridge?: string; keeps_unread?: boolean; reaction_roles?: Array<ReactionRoleObject>; moved?: MoveNoticeObject; page?: PageObject; character?: PostedCharacterObject; roll?: RollObject; ciphertext?: string; encryption?: "requested" | "started" };
 
 export type MessageReferenceObject = { type: number; channel_id: string; message_id?: string; guild_id?: string };
+
+export type MessageReportCreate = { category: "spam" | "harassment" | "hate" | "sexual" | "danger" | "other"; comment?: string; signed?: string };
 
 export type MetadataObject = { id: string; type: number; user: UserObject; authorizing_integration_owners: { [key: string]: string }; name?: string; command_type?: number; original_response_message_id?: string; target_user?: UserObject; target_message_id?: string; interacted_message_id?: string; triggering_interaction_metadata?: MetadataObject };
 
@@ -730,7 +732,7 @@ export type NewAccountObject = { token: string; show_verification_form: boolean 
 
 export type NonVotersObject = { users: Array<UserObject> | null };
 
-export type NotReady = { message: string; code: 0 | 10002 | 10003 | 10004 | 10005 | 10006 | 10007 | 10008 | 10009 | 10011 | 10013 | 10014 | 10015 | 10026 | 10029 | 10031 | 10057 | 10060 | 10061 | 10062 | 10063 | 10065 | 10066 | 10067 | 10070 | 10097 | 10129 | 20001 | 20002 | 20013 | 20016 | 20024 | 30001 | 30002 | 30003 | 30004 | 30005 | 30007 | 30008 | 30010 | 30013 | 30016 | 30018 | 30019 | 30031 | 30032 | 30033 | 30034 | 30038 | 30039 | 30045 | 30047 | 30058 | 30060 | 40005 | 40006 | 40007 | 40011 | 40032 | 40033 | 40060 | 40061 | 40067 | 40069 | 50001 | 50002 | 50003 | 50004 | 50005 | 50006 | 50007 | 50008 | 50009 | 50013 | 50014 | 50020 | 50021 | 50024 | 50025 | 50026 | 50027 | 50028 | 50033 | 50034 | 50035 | 50041 | 50045 | 50055 | 50068 | 50074 | 50081 | 50083 | 50109 | 50142 | 50159 | 50160 | 50161 | 50162 | 50167 | 50168 | 50173 | 60001 | 60002 | 60003 | 60008 | 60011 | 80000 | 80002 | 80003 | 80004 | 80006 | 80007 | 90001 | 110000 | 130000 | 150006 | 160002 | 160004 | 160005 | 160006 | 160011 | 160014 | 180000 | 200000 | 200001 | 220001 | 220002 | 220003 | 350000 | 500000 | 520001 | 520003 | 520006 | 990001 | 990002 | 990003 | 990004 | 990005 | 990020 | 990021 | 990022 | 990050 | 990051 | 990052 | 990053 | 990101 | 990102 | 990201 | 990202 | 990203 | 990204 | 990205 | 990206 | 990207 | 990208 | 990401 | 990402 | 990403 | 990404 | 990601 | 990651 | 990652 | 990731 | 990732 | 990751 | 990752 | 990753 | 990760 | 990801 | 990802 | 990803 | 990804 | 990805 | 990901 | 991001; documents_indexed: number; retry_after: number };
+export type NotReady = { message: string; code: 0 | 10002 | 10003 | 10004 | 10005 | 10006 | 10007 | 10008 | 10009 | 10011 | 10013 | 10014 | 10015 | 10026 | 10029 | 10031 | 10057 | 10060 | 10061 | 10062 | 10063 | 10065 | 10066 | 10067 | 10070 | 10097 | 10129 | 20001 | 20002 | 20013 | 20016 | 20024 | 30001 | 30002 | 30003 | 30004 | 30005 | 30007 | 30008 | 30010 | 30013 | 30016 | 30018 | 30019 | 30031 | 30032 | 30033 | 30034 | 30038 | 30039 | 30045 | 30047 | 30058 | 30060 | 40005 | 40006 | 40007 | 40011 | 40032 | 40033 | 40060 | 40061 | 40067 | 40069 | 50001 | 50002 | 50003 | 50004 | 50005 | 50006 | 50007 | 50008 | 50009 | 50013 | 50014 | 50020 | 50021 | 50024 | 50025 | 50026 | 50027 | 50028 | 50033 | 50034 | 50035 | 50041 | 50045 | 50055 | 50068 | 50074 | 50081 | 50083 | 50109 | 50142 | 50159 | 50160 | 50161 | 50162 | 50167 | 50168 | 50173 | 60001 | 60002 | 60003 | 60008 | 60011 | 80000 | 80002 | 80003 | 80004 | 80006 | 80007 | 90001 | 110000 | 130000 | 150006 | 160002 | 160004 | 160005 | 160006 | 160011 | 160014 | 180000 | 200000 | 200001 | 220001 | 220002 | 220003 | 350000 | 500000 | 520001 | 520003 | 520006 | 990001 | 990002 | 990003 | 990004 | 990005 | 990020 | 990021 | 990022 | 990050 | 990051 | 990052 | 990053 | 990101 | 990102 | 990201 | 990202 | 990203 | 990204 | 990205 | 990206 | 990207 | 990208 | 990401 | 990402 | 990403 | 990404 | 990601 | 990651 | 990652 | 990731 | 990732 | 990751 | 990752 | 990753 | 990760 | 990801 | 990802 | 990803 | 990804 | 990805 | 990901 | 991001 | 991011 | 991012 | 991013; documents_indexed: number; retry_after: number };
 
 export type NoteCreate = { content: string };
 
@@ -906,7 +908,7 @@ export type QueueOutcome = { user_ids: Array<string>; waiting: number };
 
 export type QuietHours = { days: Array<number>; start: string; end: string };
 
-export type QuoteObject = { id: string; author_id: string; author_name: string; content: string; files: Array<string>; attachments: Array<AttachmentObject>; age_restricted: boolean };
+export type QuoteObject = { id: string; author_id: string; author_name: string; content: string; files: Array<string>; attachments: Array<AttachmentObject>; age_restricted: boolean; is_verified?: boolean; signed?: string };
 
 export type RadioGroup = { id?: number | null; custom_id: string; options: Array<GroupOption>; required?: boolean | null; type: 21 };
 
@@ -924,7 +926,7 @@ export type ReasonObject = { reason: string; text: string; subject: string; coun
 
 export type RecentMessagesDelete = { user_id: string | number; seconds?: number };
 
-export type RecipientPut = { access_token?: string | null; nick?: string | null };
+export type RecipientPut = { access_token?: string | null; nick?: string | null; roster?: string | null };
 
 export type RecoveryKeyObject = { recovery_key: string };
 
@@ -1030,9 +1032,15 @@ export type RoleTagsObject = { bot_id: string };
 
 export type RollObject = { terms: Array<DiceTermObject>; total: number; number: number };
 
+export type RosterCreate = { roster: string };
+
 export type RosterEntry = { member: MemberObject; last_active: string | null; signals: Array<"flagged" | "reported" | "timed_out" | "queued" | "automod">; former_name: string | null };
 
+export type RosterMemberObject = { user: string; card: Card | null };
+
 export type RosterObject = { members: Array<RosterEntry>; total: number; next: string | null };
+
+export type RostersObject = { rosters: Array<string>; members: Array<RosterMemberObject>; last_message_id: string | null };
 
 export type RouteObject = { protocol: string; host: string; port: number; ufrag: string; password: string };
 
@@ -1048,13 +1056,13 @@ export type SavePut = { due_at?: string | null };
 
 export type SavedMessageObject = { message: MessageObject | null; save_data: SaveData };
 
-export type ScheduleCreate = { channel_id: string | number; scheduled_at: string; content?: string; reply_to?: string | number | null; ping?: boolean; attachments?: Array<AttachmentRequest> | null; sticker_ids?: Array<string | number> | null; character_id?: string | number | null; nonce?: string | number | null; enforce_nonce?: boolean | null; archive_consent?: boolean };
+export type ScheduleCreate = { channel_id: string | number; scheduled_at: string; content?: string; reply_to?: string | number | null; ping?: boolean; attachments?: Array<AttachmentRequest> | null; sticker_ids?: Array<string | number> | null; character_id?: string | number | null; nonce?: string | number | null; enforce_nonce?: boolean | null; archive_consent?: boolean; ciphertext?: string | null; roster?: string | null };
 
-export type ScheduleEdit = { scheduled_at?: string; content?: string; archive_consent?: boolean };
+export type ScheduleEdit = { scheduled_at?: string; content?: string; archive_consent?: boolean; ciphertext?: string | null; roster?: string | null };
 
 export type ScheduledEventObject = { id: string; guild_id: string; name: string; description: string | null; channel_id: string | null; creator_id: string | null; image: string | null; scheduled_start_time: string; scheduled_end_time: string | null; status: number; entity_type: number; entity_id: string | null; entity_metadata: LocationObject | null; recurrence_rule: RecurrenceObject | null; guild_scheduled_event_exceptions: Array<ExceptionObject>; privacy_level: number; creator?: UserObject; user_count?: number; user_rsvp?: AttendanceObject | null; declined_count?: number; occurrence_rsvp?: AttendanceObject };
 
-export type ScheduledMessageObject = { id: string; channel_id: string; scheduled_at: string; content: string; reply_to: string | null; ping: boolean; error: SendError | null; attachments: Array<AttachmentObject>; sticker_items: Array<StickerItemObject>; character?: PostedCharacterObject };
+export type ScheduledMessageObject = { id: string; channel_id: string; scheduled_at: string; content: string; reply_to: string | null; ping: boolean; error: SendError | null; attachments: Array<AttachmentObject>; sticker_items: Array<StickerItemObject>; character?: PostedCharacterObject; ciphertext?: string };
 
 export type SearchResultsObject = { messages: Array<Array<FoundMessageObject>>; total_results: number; doing_deep_historical_index: boolean; threads: Array<ThreadObject>; members: Array<ThreadMemberObject> };
 
@@ -1308,7 +1316,7 @@ export type VoiceStatusPut = { status?: string | null };
 
 export type VotersObject = { users: Array<UserObject> };
 
-export type Wait = { message: string; code: 0 | 10002 | 10003 | 10004 | 10005 | 10006 | 10007 | 10008 | 10009 | 10011 | 10013 | 10014 | 10015 | 10026 | 10029 | 10031 | 10057 | 10060 | 10061 | 10062 | 10063 | 10065 | 10066 | 10067 | 10070 | 10097 | 10129 | 20001 | 20002 | 20013 | 20016 | 20024 | 30001 | 30002 | 30003 | 30004 | 30005 | 30007 | 30008 | 30010 | 30013 | 30016 | 30018 | 30019 | 30031 | 30032 | 30033 | 30034 | 30038 | 30039 | 30045 | 30047 | 30058 | 30060 | 40005 | 40006 | 40007 | 40011 | 40032 | 40033 | 40060 | 40061 | 40067 | 40069 | 50001 | 50002 | 50003 | 50004 | 50005 | 50006 | 50007 | 50008 | 50009 | 50013 | 50014 | 50020 | 50021 | 50024 | 50025 | 50026 | 50027 | 50028 | 50033 | 50034 | 50035 | 50041 | 50045 | 50055 | 50068 | 50074 | 50081 | 50083 | 50109 | 50142 | 50159 | 50160 | 50161 | 50162 | 50167 | 50168 | 50173 | 60001 | 60002 | 60003 | 60008 | 60011 | 80000 | 80002 | 80003 | 80004 | 80006 | 80007 | 90001 | 110000 | 130000 | 150006 | 160002 | 160004 | 160005 | 160006 | 160011 | 160014 | 180000 | 200000 | 200001 | 220001 | 220002 | 220003 | 350000 | 500000 | 520001 | 520003 | 520006 | 990001 | 990002 | 990003 | 990004 | 990005 | 990020 | 990021 | 990022 | 990050 | 990051 | 990052 | 990053 | 990101 | 990102 | 990201 | 990202 | 990203 | 990204 | 990205 | 990206 | 990207 | 990208 | 990401 | 990402 | 990403 | 990404 | 990601 | 990651 | 990652 | 990731 | 990732 | 990751 | 990752 | 990753 | 990760 | 990801 | 990802 | 990803 | 990804 | 990805 | 990901 | 991001; retry_after: number; global: boolean };
+export type Wait = { message: string; code: 0 | 10002 | 10003 | 10004 | 10005 | 10006 | 10007 | 10008 | 10009 | 10011 | 10013 | 10014 | 10015 | 10026 | 10029 | 10031 | 10057 | 10060 | 10061 | 10062 | 10063 | 10065 | 10066 | 10067 | 10070 | 10097 | 10129 | 20001 | 20002 | 20013 | 20016 | 20024 | 30001 | 30002 | 30003 | 30004 | 30005 | 30007 | 30008 | 30010 | 30013 | 30016 | 30018 | 30019 | 30031 | 30032 | 30033 | 30034 | 30038 | 30039 | 30045 | 30047 | 30058 | 30060 | 40005 | 40006 | 40007 | 40011 | 40032 | 40033 | 40060 | 40061 | 40067 | 40069 | 50001 | 50002 | 50003 | 50004 | 50005 | 50006 | 50007 | 50008 | 50009 | 50013 | 50014 | 50020 | 50021 | 50024 | 50025 | 50026 | 50027 | 50028 | 50033 | 50034 | 50035 | 50041 | 50045 | 50055 | 50068 | 50074 | 50081 | 50083 | 50109 | 50142 | 50159 | 50160 | 50161 | 50162 | 50167 | 50168 | 50173 | 60001 | 60002 | 60003 | 60008 | 60011 | 80000 | 80002 | 80003 | 80004 | 80006 | 80007 | 90001 | 110000 | 130000 | 150006 | 160002 | 160004 | 160005 | 160006 | 160011 | 160014 | 180000 | 200000 | 200001 | 220001 | 220002 | 220003 | 350000 | 500000 | 520001 | 520003 | 520006 | 990001 | 990002 | 990003 | 990004 | 990005 | 990020 | 990021 | 990022 | 990050 | 990051 | 990052 | 990053 | 990101 | 990102 | 990201 | 990202 | 990203 | 990204 | 990205 | 990206 | 990207 | 990208 | 990401 | 990402 | 990403 | 990404 | 990601 | 990651 | 990652 | 990731 | 990732 | 990751 | 990752 | 990753 | 990760 | 990801 | 990802 | 990803 | 990804 | 990805 | 990901 | 991001 | 991011 | 991012 | 991013; retry_after: number; global: boolean };
 
 export type WebhookCleanup = { seconds: number };
 
@@ -1477,6 +1485,7 @@ export const BOTS_ASK_NOBODY = 80002;
 export const BOTS_ONLY = 20002;
 export const CALL_FULL = 990805;
 export const CANNOT_DELETE_CHANNEL = 50074;
+export const CANNOT_ENCRYPT = 991013;
 export const CANNOT_MESSAGE_USER = 50007;
 export const CANNOT_TIME_OUT = 50142;
 export const CHANGE_ABANDONED = 990404;
@@ -1484,6 +1493,7 @@ export const CONSOLE_OFF = 990002;
 export const EFFECT_OUTSIDE_VOICE = 50168;
 export const EFFECT_WHILE_SILENCED = 50167;
 export const EMPTY_MESSAGE = 50006;
+export const ENCRYPTED_ONLY = 991011;
 export const EVENT_FINISHED = 180000;
 export const FEATURE_DISABLED = 40006;
 export const FILE_TOO_LARGE = 50045;
@@ -1565,6 +1575,7 @@ export const NOT_AN_OPERATOR = 990001;
 export const NOT_A_FORUM = 220003;
 export const NOT_A_POLL = 520006;
 export const NOT_A_TEXT_CHANNEL = 50008;
+export const NOT_ENCRYPTED = 991012;
 export const NOT_FRIENDS = 80006;
 export const NOT_IN_CONSOLE = 990004;
 export const NOT_IN_DM = 50003;

@@ -204,3 +204,13 @@ export function openFiles(files: unknown[], attachments: Attachment[]): Attachme
     };
   });
 }
+
+/** Return the attachments of a reported message. Its reporter can have put anything into `signed`. */
+export function openReportedFiles(signed = "", attachments: Attachment[] = []): Attachment[] {
+  try {
+    const { files } = fieldsOf(JSON.parse(signed.split("\n")[0] ?? ""));
+    return Array.isArray(files) ? openFiles(files, attachments) : [];
+  } catch {
+    return [];
+  }
+}

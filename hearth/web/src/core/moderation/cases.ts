@@ -24,6 +24,9 @@ export interface Quote {
   files: string[];
   attachments?: Attachment[];
   age_restricted?: boolean;
+  /** Present for an encrypted message: whether its author has signed the text. */
+  is_verified?: boolean;
+  signed?: string;
 }
 
 export interface Report extends Case {

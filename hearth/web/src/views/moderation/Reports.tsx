@@ -1,5 +1,6 @@
 // The queue of reports, each with the messages or the profile as they were at that time.
 import { For, type JSX, Show } from "solid-js";
+import { openReportedFiles } from "../../core/e2ee/files.ts";
 import { type Category, keyOf, type Report } from "../../core/moderation/cases.ts";
 import { createdMs } from "../../core/api/snowflake.ts";
 import { clockTime } from "../../core/time/time.ts";
@@ -72,7 +73,10 @@ export function Context(props: { one: Report }): JSX.Element {
               </b>{" "}
               <span class="soft small">{clockTime(createdMs(quote.id))}</span>
               <p dir="auto">{withNames(quote.content, one.guild_id, [{ id: one.channel_id, name: one.channel_name }])}</p>
-              <Attachments list={quote.attachments} />
+              <Attachments list={quote.is_verified === undefined ? quote.attachments : openReportedFiles(quote.signed, quote.attachments)} />
+              <Show when={quote.is_verified !== undefined}>
+                <p class="soft small">{quote.is_verified ? text.verified : text.unverified}</p>
+              </Show>
               <Show when={quote.files.length}>
                 <p class="soft small">{text.files({ names: quote.files.join(", ") })}</p>
               </Show>

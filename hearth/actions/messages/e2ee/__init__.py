@@ -1,0 +1,1 @@
+"""Encrypted conversations: their rosters, and the checks of their messages."""
