@@ -2,7 +2,7 @@
 import { call } from "../../actions/voice/voice.ts";
 import { type Channel, ChannelType } from "../../core/api/types.ts";
 import { hasThreads, isForum, isThread } from "../../core/threads/threads.ts";
-import { isEncrypted } from "../../store/e2ee/keys.ts";
+import { call as callText } from "../../i18n/call.ts";
 import { gallery } from "../../i18n/gallery.ts";
 import { messages } from "../../i18n/messages.ts";
 import { people } from "../../i18n/people.ts";
