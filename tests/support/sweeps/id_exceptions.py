@@ -95,7 +95,8 @@ IGNORED = {
 """Fields that may accept a foreign ID, if it behaves like one that doesn't exist."""
 
 REFERENCES = {
-    r"(get_user|get_dm_card|update_note|(create|delete)_relationship) path.user_id|create_dm body.recipient_id"
+    r"(get_user|get_dm_card|update_note|(create|delete)_relationship) path.user_id"
+    r"|create_dm body.recipient_id"
     r"|\w+ body.(content|allowed_mentions.users|data.options.value) \w+ member": (
         "As on Discord, anyone can look up and address a user by ID."
     ),
