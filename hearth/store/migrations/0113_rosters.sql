@@ -7,5 +7,5 @@ CREATE TABLE rosters (
     PRIMARY KEY (channel_id, position)
 ) STRICT;
 
-ALTER TABLE scheduled_messages ADD COLUMN ciphertext BLOB;
+ALTER TABLE scheduled_messages ADD COLUMN ciphertext BYTES;
 ALTER TABLE scheduled_messages ADD COLUMN roster TEXT;
