@@ -274,6 +274,12 @@ METRICS = {
             "switcher": "the quick switcher",
         }.items()
     },
+    "encrypted_page.click": MetricLabel(
+        CLIENT, "50 encrypted messages, after a click", "time beyond that of plain ones", "ms"
+    ),
+    "encrypted_page.load": MetricLabel(
+        CLIENT, "50 encrypted messages, as the first page", "time beyond that of plain ones", "ms"
+    ),
     "interactions.scale": MetricLabel(
         CLIENT, "500 channels, compared with 5", "CPU time of a switch between distant rows", "×"
     ),

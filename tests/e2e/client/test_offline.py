@@ -22,7 +22,7 @@ from tests.support.e2e.browser import (
     navigate,
     store_token_js,
 )
-from tests.support.e2e.offline import KEPT, READY
+from tests.support.e2e.offline import KEPT, KNOWN, READY
 from tests.support.harness import PASSWORD, Client, Server, poll_until
 from tests.support.samples.images import data_uri, still
 
@@ -84,27 +84,6 @@ async def test_the_client_opens_without_a_server(server: Server, browser: Browse
     await page.goto(server.url)
     await asyncio.to_thread(server.start)
     await reader.connected()
-
-
-KNOWN = """async ([text, wanted]) => {
-  const pause = (done) => setTimeout(done, 100);
-  const known = async () => {
-    const opened = await new Promise((done, fail) => {
-      const asked = indexedDB.open("hearth-known");
-      asked.onsuccess = () => done(asked.result);
-      asked.onerror = fail;
-    });
-    try {
-      const found = opened.transaction("known").objectStore("known").getAll();
-      await new Promise((done) => { found.onsuccess = done; });
-      return JSON.stringify(found.result ?? "").includes(text);
-    } finally {
-      opened.close();
-    }
-  };
-  while (await known() !== wanted) await new Promise(pause);
-}"""
-"""Wait until the browser's copy contains a text, or no longer."""
 
 
 async def test_the_copy_follows_retention_rules(

@@ -8,3 +8,23 @@ KEPT = """async (count) => {
   while (await kept() < count) await new Promise(requestAnimationFrame);
 }"""
 """Wait until the browser has kept so many images."""
+
+KNOWN = """async ([text, wanted]) => {
+  const pause = (done) => setTimeout(done, 100);
+  const known = async () => {
+    const opened = await new Promise((done, fail) => {
+      const asked = indexedDB.open("hearth-known");
+      asked.onsuccess = () => done(asked.result);
+      asked.onerror = fail;
+    });
+    try {
+      const found = opened.transaction("known").objectStore("known").getAll();
+      await new Promise((done) => { found.onsuccess = done; });
+      return JSON.stringify(found.result ?? "").includes(text);
+    } finally {
+      opened.close();
+    }
+  };
+  while (await known() !== wanted) await new Promise(pause);
+}"""
+"""Wait until the browser's copy contains a text, or no longer."""
