@@ -57,7 +57,9 @@ UNTYPED = {"create_interaction", "call_in_console"}
 @pytest.fixture(scope="module")
 def rules() -> dict[str, str]:
     """Each allowed route with its fields, read from the source because Node can't import texts."""
-    tables = re.findall(r"const (?:PASSED|SEALED)\b.*? = \{\n(.*?)\n\};", ALLOWLIST.read_text(), re.DOTALL)
+    tables = re.findall(
+        r"const (?:PASSED|SEALED)\b.*? = \{\n(.*?)\n\};", ALLOWLIST.read_text(), re.DOTALL
+    )
     text = re.sub(r'^ *//.*|" \+\s+"', "", "\n".join(tables), flags=re.MULTILINE)
     return json.loads("{" + text.replace(": ANY", ': ""').rstrip(",") + "}")
 

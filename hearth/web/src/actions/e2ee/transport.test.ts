@@ -47,16 +47,31 @@ class FakeWorker {
   postMessage({ number, envelopes, identities }: Job): void {
     workerJobs += 1;
     const opening = envelopes.map(({ ciphertext, channel, user }) => openMessage(ciphertext, channel, user, identities));
-    void Promise.all(opening).then((results) => (workerFailures-- > 0 ? this.onerror?.() : this.onmessage?.({ data: { number, results } })));
+    void Promise.all(opening).then((results) =>
+      workerFailures-- > 0 ? this.onerror?.() : this.onmessage?.({ data: { number, results } }),
+    );
   }
 }
 
 function plain(offset: number, fields: object = {}): Message {
   const empty = { type: 0, flags: 0, mentions: [], mention_roles: [], attachments: [], embeds: [], pinned: false };
-  return { id: id(offset), channel_id: dm, author: { id: "2" }, content: "from the server", ...empty, ...fields } as unknown as Message;
+  return {
+    id: id(offset),
+    channel_id: dm,
+    author: { id: "2" },
+    content: "from the server",
+    ...empty,
+    ...fields,
+  } as unknown as Message;
 }
 
-async function encrypted(offset: number, draft: Partial<Draft> = {}, fields: object = {}, author = bob, reader = me): Promise<Message> {
+async function encrypted(
+  offset: number,
+  draft: Partial<Draft> = {},
+  fields: object = {},
+  author = bob,
+  reader = me,
+): Promise<Message> {
   const whole = { id: `n${offset}`, at: 5, content: "secret", files: [], stickers: [], reply: null, revision: 0, ...draft };
   const ciphertext = await sealMessage(author, dm, whole, hashSigned(rosters[0] ?? ""), [reader.card]);
   return plain(offset, { author: { id: author.card.user }, ciphertext, ...fields });
@@ -72,7 +87,11 @@ async function server(url: string, { method, body }: RequestInit): Promise<Respo
   if (route === `GET /channels/${dm}`) return Response.json({ id: dm, type: 1, roster: "r" });
   if (route === `GET /channels/${dm}/messages`) return Response.json(history);
   if (route === `GET /channels/${dm}/rosters`) {
-    return Response.json({ rosters, members: [me.card, bobCard].map((card) => ({ user: card.user, card })), last_message_id: null });
+    return Response.json({
+      rosters,
+      members: [me.card, bobCard].map((card) => ({ user: card.user, card })),
+      last_message_id: null,
+    });
   }
   if (route === `POST /channels/${dm}/rosters`) rosters.push(fields.roster as string);
   if (!route.includes("messages")) return new Response(null, { status: 204 });
@@ -86,7 +105,10 @@ function setKeys(changes: Partial<KeyState>): void {
 
 function begin({ isKnown = true, hasRoster = true } = {}): void {
   const channel = { type: 1, recipients: [{ id: "2", username: "bob" }] };
-  const private_channels = [{ ...channel, id: dm, roster: hasRoster ? "r" : undefined }, { ...channel, id: PLAIN }];
+  const private_channels = [
+    { ...channel, id: dm, roster: hasRoster ? "r" : undefined },
+    { ...channel, id: PLAIN },
+  ];
   apply("READY", { user: { id: "1" }, session_id: "s", guilds: [], read_state: [], private_channels });
   connectionIs("ready");
   const contacts = acceptCard(NO_CONTACTS, me.card, 0);
@@ -181,7 +203,7 @@ test("a request is sealed if the conversation becomes encrypted between its atte
   intercept = () => {
     intercept = () => undefined;
     apply("CHANNEL_UPDATE", { id: dm, type: 1, roster: "r", recipients: [{ id: "2" }] });
-    return Response.json({ retry_after: 0 }, { status: 429 });
+    return Response.json({ code: 0, message: "", retry_after: 0 }, { status: 429 });
   };
   await sendAndWait({ content: "marked" });
   expect(writes.map(({ body }) => body.content)).toEqual(["marked", undefined]);
@@ -202,6 +224,14 @@ test("a server that takes the encryption back gets no plain text", async () => {
   begin({ hasRoster: false });
   await sendAndWait({ content: "marked" });
   expect(writes[0]?.body).not.toHaveProperty("content");
+});
+
+test("a message that was written under the lock never leaves without it", async () => {
+  begin({ isKnown: false });
+  send(dm, { content: "marked" });
+  begin({ isKnown: false, hasRoster: false });
+  await waitFor(() => expect(failures()).toEqual([words.failed]));
+  expect(writes).toEqual([]);
 });
 
 test("an edit keeps the signed fields and raises the revision, and a plain message has none", async () => {
@@ -228,12 +258,33 @@ test("a scheduled message is signed for its time, and again when that changes", 
 test("a message shows only what its author signed", async () => {
   const sticker = (stickerId: Id) => ({ id: stickerId, name: "s", format_type: 1 });
   const lie = [{ id: "9", filename: "lie" }];
-  const added = { embeds: lie, components: lie, attachments: lie, mentions: lie, message_snapshots: lie, poll: lie, roll: lie, character: lie };
-  const fields = { ...added, type: 20, flags: MessageFlag.COMPONENTS_V2, edited_timestamp: "lie", sticker_items: [sticker("3"), sticker("4")] };
+  const added = {
+    embeds: lie,
+    components: lie,
+    attachments: lie,
+    mentions: lie,
+    message_snapshots: lie,
+    poll: lie,
+    roll: lie,
+    character: lie,
+  };
+  const fields = {
+    ...added,
+    type: 20,
+    flags: MessageFlag.COMPONENTS_V2,
+    edited_timestamp: "lie",
+    sticker_items: [sticker("3"), sticker("4")],
+  };
   await load(await encrypted(20, { content: "hi <@1> <@77>", stickers: ["3"] }, fields));
   const { ciphertext: _, sealed: __, ...shown } = messages[id(20)] as Message;
   expect(JSON.stringify(shown)).not.toMatch(/lie|from the server/);
-  expect(shown).toMatchObject({ type: 0, flags: 0, content: "hi <@1> <@77>", mentions: [{ id: "1" }], sticker_items: [{ id: "3" }] });
+  expect(shown).toMatchObject({
+    type: 0,
+    flags: 0,
+    content: "hi <@1> <@77>",
+    mentions: [{ id: "1" }],
+    sticker_items: [{ id: "3" }],
+  });
 });
 
 test("a quote is shown only if it is the signed target", async () => {
@@ -322,7 +373,9 @@ test("lists and the early page are opened", async () => {
   intercept = (route) => (route.includes("/users/@me/") ? Response.json([{ channel_id: dm, message }]) : undefined);
   const opened = [{ message: { content: "secret" } }];
   expect(await request("GET", "/users/@me/saved-messages")).toMatchObject(opened);
-  expect(await request("POST", "/users/@me/messages/previews", { body: { channels: [{ channel_id: dm }] } })).toMatchObject(opened);
+  expect(await request("POST", "/users/@me/messages/previews", { body: { channels: [{ channel_id: dm }] } })).toMatchObject(
+    opened,
+  );
 
   dm = id(900);
   begin();

@@ -5,11 +5,13 @@ import { ProxyRefusal } from "../../api/proxy.ts";
 import { Refusal } from "../../core/api/refusal.ts";
 import { createdMs, makeNonce, newer } from "../../core/api/snowflake.ts";
 import { type Id, type Message, MessageFlag } from "../../core/api/types.ts";
+import { refuse } from "../../core/e2ee/allowlist.ts";
 import { Doubt } from "../../core/e2ee/types.ts";
 import { contentFields, parseMessage } from "../../core/messages/editor/shorthand.ts";
 import { lastServerTime, serverNow } from "../../core/time/serverClock.ts";
 import { composer } from "../../i18n/composer.ts";
-import { keyState, reviews } from "../../store/e2ee/keys.ts";
+import { sealed as sealedWords } from "../../i18n/sealed.ts";
+import { isEncrypted, keyState, reviews } from "../../store/e2ee/keys.ts";
 import { bridgedChannel, channels } from "../../store/guilds/channels.ts";
 import { isBeingRead, isKeptUnread, lastRead } from "../../store/notifications/reads.ts";
 import { setReplyingTo } from "../../store/messages/targets.ts";
@@ -77,7 +79,7 @@ export function send(channelId: Id, { recording, ...written }: Written, attached
   // Unless the author follows the end of the timeline, it has loaded messages that they never saw.
   const stretch = !isOffScreen && isBeingRead(channelId) && !isKeptUnread(channelId) ? stretches[channelId] : undefined;
   const writtenAfter = stretch?.gapAfter ?? stretch?.ids.at(-1);
-  enqueue({ ...written, writtenAfter, content, consent, bridged: bridgedChannel(channels[channelId])?.bridged, nonce, channel_id: channelId, at, uploading: files.length > 0 || Boolean(recording) || undefined, inOrder: inOrder || undefined });
+  enqueue({ ...written, writtenAfter, content, consent, bridged: bridgedChannel(channels[channelId])?.bridged, encrypted: isEncrypted(channelId) || undefined, nonce, channel_id: channelId, at, uploading: files.length > 0 || Boolean(recording) || undefined, inOrder: inOrder || undefined });
   if (recording) addFile(channelId, recording.file, { nonce, consent, spoken: { seconds: recording.seconds, waveform: recording.waveform } });
   // In one step: the message must not leave with the first file alone.
   batch(() => {
@@ -252,6 +254,8 @@ async function pump(channelId: Id): Promise<void> {
           continue;
         }
         const content = await resolveNames(next.content, channelId);
+        // Until this device has seen a roster, the server can take the encryption back.
+        if (next.encrypted && !isEncrypted(channelId)) throw refuse(sealedWords.failed);
         const message = await request<Message>("POST", `/channels/${channelId}/messages`, {
           body: { ...form({ ...next, content }), first_attempt_ms: dateAttempt(next) },
           // With a key, the nonce lasts a week, even for an attempt that has no date.

@@ -64,8 +64,8 @@ export function showSealed(message: Message, sealed: Sealed, people: User[] = []
 export function showPlain(message: Message, start: Id | undefined): Message {
   const isEphemeral = Boolean(message.flags & MessageFlag.EPHEMERAL);
   if (!isEphemeral && (start === undefined || compare(message.id, start) <= 0)) return message;
-  const { type, content, mentions, call, message_reference, encryption } = message as Message & { encryption?: string };
-  if (encryption === "requested" || encryption === "started") return { ...emptied(message), encryption } as Message;
+  const { type, content, mentions, call, message_reference, encryption } = message;
+  if (encryption === "requested" || encryption === "started") return { ...emptied(message), encryption };
   if (!NOTICE_TYPES.includes(type)) return showSealed(message, INVALID);
   return { ...emptied(message), type, mentions, call, message_reference, content: type === RENAMED ? content : "" };
 }

@@ -50,6 +50,8 @@ export interface Outgoing {
   consent?: boolean;
   /** Whether the composer said that it also goes to Discord. */
   bridged?: boolean;
+  /** Whether the composer said that it would be encrypted. */
+  encrypted?: boolean;
   /** Why it was not sent. The person then sends it again or discards it. */
   failed?: string;
   /** Whether it failed because its readers were in doubt. It's then sent again once they are settled. */
