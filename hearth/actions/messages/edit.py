@@ -115,10 +115,10 @@ async def compose_edit(
         return before, before
     if poll is not None:
         values["poll"] = poll
-    if isinstance(body, MessageEdit) and body.ciphertext is not None:
+    if isinstance(body, MessageEdit) and body.ciphertext is not UNSET:
         if before.ciphertext is None:
             raise ApiError(NOT_ENCRYPTED)
-        await require_current_roster(scope, body.roster)
+        await require_current_roster(scope, body.roster or None)
         values["ciphertext"] = body.ciphertext
     await localize_media(scope, body)
     is_writer = before.author_id == scope.caller.user_id or body.content is not UNSET
@@ -157,7 +157,7 @@ def _sets_content(body: MessageFields) -> bool:
         body.sticker_ids,
         body.components,
     )
-    is_sealed = isinstance(body, MessageEdit) and body.ciphertext is not None
+    is_sealed = isinstance(body, MessageEdit) and body.ciphertext is not UNSET
     return is_sealed or any(value is not UNSET for value in fields)
 
 

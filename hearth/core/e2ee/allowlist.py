@@ -86,7 +86,7 @@ def require_allowed(operation_name: str, body: object) -> None:
         return
     if body is None and operation_name in FIELDS_WITH_CIPHERTEXT:
         raise ApiError(ENCRYPTED_ONLY)  # The check before a file that comes with its message.
-    is_sealed = getattr(body, "ciphertext", None) is not None
+    is_sealed = bool(getattr(body, "ciphertext", None))
     if operation_name == "post_scheduled" and is_sealed:
         return  # Its fields have passed as `check_scheduled`.
     table = FIELDS_WITH_CIPHERTEXT if is_sealed else FIELDS_WITHOUT_CIPHERTEXT

@@ -726,15 +726,15 @@ class MessageEdit(MessageFields, kw_only=True):
     page_version_id: Snowflake | UnsetType = UNSET
     """The version that the new `content` of a page is based on. It must be the current one."""
     attachments: UserAttachments | UnsetType | None = UNSET
-    ciphertext: Ciphertext | None = None
+    ciphertext: Ciphertext | UnsetType = UNSET
     """In an encrypted conversation, the age file that replaces `content`."""
-    roster: RosterHash | None = None
+    roster: RosterHash | UnsetType = UNSET
     """With `ciphertext`, the hash of the conversation's latest roster."""
 
     def problems(self) -> Iterable[FormProblem]:
         """Yield validation errors for the inherited fields and the ciphertext."""
         yield from super().problems()
-        yield from ciphertext_problems(self.ciphertext)
+        yield from ciphertext_problems(self.ciphertext or None)
 
 
 class BulkDelete(Form, kw_only=True):

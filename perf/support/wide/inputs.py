@@ -92,6 +92,12 @@ add("update_message of a long page", PAGE_EDIT | {"content": Text(4000)}, messag
 add("list_page_versions of a full history", message_id="{long_page}")
 add("list_pages of many", given="many_pages")
 add("get_dm_keys of large files", given="many_key_files")
+add("list_rosters of a long conversation", channel_id="{long_conversation}")
+add(
+    "create_message with a long ciphertext",
+    {"content": "", **{name: f"{{long_conversation.{name}}}" for name in ("ciphertext", "roster")}},
+    channel_id="{long_conversation}",
+)
 add("schedule_message with a long text", LATER | {"content": Text(4000)})
 add("create_message as a character", {"content": "Well met", "character_id": "{character}"})
 add("import_characters of a large system", {"file": EXPORT})

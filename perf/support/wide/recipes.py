@@ -2,14 +2,25 @@
 
 from typing import Any
 
+from hearth.actions.messages.e2ee.rosters import ROSTER_RATE
+from hearth.core.e2ee.ciphertext import MAX_CIPHERTEXT_BYTES
 from hearth.core.e2ee.keys import MAX_CONTACTS_BYTES, MAX_RETIRED_BYTES
+from hearth.core.e2ee.signed import signed_hash
 from hearth.core.messages.limits import ContentLimits
 from hearth.core.messages.pages import MAX_PAGE_VERSIONS
 from perf.support.year_dataset import vocabulary
 from tests.demo.content import TECHNICAL
+from tests.support.actions.conversations import encrypt, sign_roster
 from tests.support.e2ee import base64
 from tests.support.growth.recipes import GROWTH_RECIPES
-from tests.support.sweeps.recipes import IN_VOICE, PROOF, after, result
+from tests.support.sweeps.recipes import (
+    IN_VOICE,
+    PROOF,
+    after,
+    lone_group,
+    publish_own_card,
+    result,
+)
 from tests.support.sweeps.tenant import Tenant
 
 MARKUP = {"content": "\n".join(TECHNICAL)}
@@ -69,6 +80,19 @@ async def many_key_files(tenant: Tenant) -> int:
     return await tenant.id("user")
 
 
+async def long_conversation(tenant: Tenant) -> Any:
+    """Return an encrypted group with a day's limit of rosters, and the largest ciphertext."""
+    keys, id = await publish_own_card(tenant), await lone_group(tenant)
+    start = (await tenant.call("list_rosters", channel_id=id))["last_message_id"]
+    latest = None
+    for _ in range(ROSTER_RATE.limit):
+        roster = sign_roster(keys, id, [keys], start=start, previous=latest)
+        await tenant.call("create_roster", {"roster": roster}, channel_id=id)
+        latest = signed_hash(roster)
+    ciphertext = encrypt("x" * (MAX_CIPHERTEXT_BYTES - 1000), [keys])
+    return {"id": id, "roster": latest, "ciphertext": ciphertext}
+
+
 async def repeating_event(tenant: Tenant) -> Any:
     rule = {"start": "2070-01-01T10:00:00Z", "frequency": 2, "time_zone": "Europe/Berlin"}
     body = IN_VOICE | {"description": "Bring **snacks**. " * 50, "recurrence_rule": rule}
@@ -79,6 +103,7 @@ WIDE_RECIPES = {
     "repeating_event": repeating_event,
     "long_page": long_page,
     "many_pages": many_pages,
+    "long_conversation": long_conversation,
     "many_key_files": many_key_files,
     **GROWTH_RECIPES,
     **{each.__name__: each for each in (word, kicked_member, kick, imported_guild, top_role)},

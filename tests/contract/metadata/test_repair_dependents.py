@@ -46,7 +46,7 @@ NEEDS_NO_LOCK = {
         token_uses device_uses webhook_uses known_devices letters request_logs arrivals visits
         former_names thread_counts import_cursors imported_things imported_pages scheduled_logins
         report_authors waiting_users stream_positions operator_log outbox security_events
-        feeds moderation_notices""",
+        feeds moderation_notices rosters""",
 }
 """Why a table that refers to other objects isn't in `DEPENDENT_LOCKS`."""
 

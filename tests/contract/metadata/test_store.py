@@ -140,6 +140,7 @@ async def test_saving_a_record_again_replaces_it(populated: SqlMetadataStore) ->
         replace(entities.departure, queued=False),
         replace(entities.archive_consent, choice="none"),
         replace(entities.scheduled_login, login=b"new"),
+        replace(entities.roster, text="other"),
         *CHANGED_MEMBER_RECORDS,
         *CHANGED_AUTHORS,
         *[replace(asset, blob=b"\x06", type="png") for asset in entities.ASSETS],
@@ -256,6 +257,7 @@ async def test_deleting_a_guild_deletes_its_records(populated: SqlMetadataStore)
         entities.dm,
         entities.ann_recipient,
         entities.bob_recipient,
+        entities.roster,
     ]
     left += [entities.friend, entities.note, entities.setting, entities.notification_settings]
     left += [
@@ -281,7 +283,7 @@ async def test_deleting_a_guild_deletes_its_records(populated: SqlMetadataStore)
     assert {name for name, found in (await rows(populated)).items() if found} == {
         "application_emojis",
         "request_logs",
-        "users", "credentials", "tokens", "applications", "channels", "recipients",
+        "users", "credentials", "tokens", "applications", "channels", "recipients", "rosters",
         "operator_log", "token_uses", "accounts", "second_factors", "recovery_codes", "links",
         "alerts", "stored_settings", "figures", "characters",
         "relationships", "notes", "settings", "notification_settings", "dismissed_mentions",

@@ -19,6 +19,7 @@ from hearth.core.users.auth.login_methods import SsoIdentity
 from hearth.core.users.models import User, hash_client_secret
 from tests.support.actions import exports
 from tests.support.actions.attachments import put_upload
+from tests.support.actions.conversations import sign_roster
 from tests.support.actions.imported_guild import ImportedGuild
 from tests.support.actions.oauth import create_application
 from tests.support.actions.ownership import proof
@@ -258,16 +259,31 @@ async def passkey(tenant: Tenant) -> Any:
 @recipe
 async def next_card(tenant: Tenant) -> Any:
     """Return the body that replaces the user's card."""
-    current = await _publish_card(tenant)
+    current = await publish_own_card(tenant)
     return Keys(current.user).card_body(current)
 
 
 @recipe
 async def next_keyring(tenant: Tenant) -> Any:
-    return (await _publish_card(tenant)).file_body("keyring", 2, b"keyring")
+    return (await publish_own_card(tenant)).file_body("keyring", 2, b"keyring")
 
 
-async def _publish_card(tenant: Tenant) -> Keys:
+@recipe
+async def next_roster(tenant: Tenant) -> Any:
+    """Return a group that only the user is left in, and the roster that would encrypt it."""
+    keys, id = await publish_own_card(tenant), await lone_group(tenant)
+    start = (await tenant.call("list_rosters", channel_id=id))["last_message_id"]
+    return {"id": id, "roster": sign_roster(keys, id, [keys], start=start)}
+
+
+async def lone_group(tenant: Tenant) -> str:
+    id = (await tenant.recipes["group"](tenant))["id"]
+    for who in ("member", "owner"):
+        await tenant.call("delete_channel", by=who, channel_id=id)
+    return id
+
+
+async def publish_own_card(tenant: Tenant) -> Keys:
     keys = Keys(await tenant.id("user"))
     previous = (await tenant.call("get_my_user")).get("dm_card")
     await tenant.call("publish_dm_card", keys.card_body() | PROOF | {"previous": previous})

@@ -210,6 +210,8 @@ add(
 )
 add("delete_group_dm_user", channel_id="{group}", user_id="{recipient}")
 add("(get|update|ring)_call|stop_ringing|get_dm_command_index", channel_id="{dm}", given="call")
+add("list_rosters|request_encryption", channel_id="{dm}")
+add("create_roster", {"roster": "{next_roster.roster}"}, channel_id="{next_roster}")
 add("(update|delete)_relationship", user_id="{friend}")
 add("get_note", user_id="{noted}")
 add("create_passkey", NEW_PASSKEY)
