@@ -395,10 +395,10 @@ class ArchiveConfig(Struct, frozen=True, kw_only=True):
     """
 
 
-class EncryptedDmsConfig(Struct, frozen=True, kw_only=True):
-    """DMs that the server can't read."""
+class DmsConfig(Struct, frozen=True, kw_only=True):
+    """Direct messages."""
 
-    enabled: Boolean = True
+    allow_encryption: Boolean = True
     """Whether users can turn on encryption in a DM. With `false`, conversations that are already
     encrypted keep working, and stay encrypted.
     """
@@ -1017,7 +1017,7 @@ class Config(Struct, frozen=True, kw_only=True):
     applications: ApplicationsConfig = field(default_factory=ApplicationsConfig)
     discovery: DiscoveryConfig = field(default_factory=DiscoveryConfig)
     archive: ArchiveConfig = field(default_factory=ArchiveConfig)
-    encrypted_dms: EncryptedDmsConfig = field(default_factory=EncryptedDmsConfig)
+    dms: DmsConfig = field(default_factory=DmsConfig)
     console: ConsoleConfig = field(default_factory=ConsoleConfig)
     storage: StorageConfig = field(default_factory=StorageConfig)
     backups: BackupsConfig = field(default_factory=BackupsConfig)
@@ -1052,7 +1052,7 @@ SECTIONS: dict[str, type[Struct]] = {
     "applications": ApplicationsConfig,
     "discovery": DiscoveryConfig,
     "archive": ArchiveConfig,
-    "encrypted_dms": EncryptedDmsConfig,
+    "dms": DmsConfig,
     "console": ConsoleConfig,
     "storage": StorageConfig,
     "backups": BackupsConfig,

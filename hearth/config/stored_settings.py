@@ -46,7 +46,7 @@ EDITABLE_SETTINGS = (
     *_qualify("applications", "creators per_person"),
     "discovery.enabled",
     "archive.enabled",
-    "encrypted_dms.enabled",
+    "dms.allow_encryption",
     "tls.more_names",
     *_qualify("media", "file_bytes user_bytes_per_hour user_bytes guild_bytes"),
     *_qualify("media", "allowed_types denied_types sticker_packs"),

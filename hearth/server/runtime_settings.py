@@ -32,7 +32,7 @@ def build_runtime_settings(config: Config, key: bytes) -> RuntimeSettings:
         discord_login=_discord_login(config),
         discovery=config.discovery.enabled,
         public_archive=config.archive.enabled,
-        encrypted_dms=config.encrypted_dms.enabled,
+        encrypted_dms=config.dms.allow_encryption,
         console=config.console.enabled,
         warnings=config.source.warnings,
         data=config.server.data,

@@ -191,7 +191,7 @@ SETTINGS = {
     "applications.per_person": Setting(10, min),
     "discovery.enabled": _ON,
     "archive.enabled": _OFF,
-    "encrypted_dms.enabled": _ON,
+    "dms.allow_encryption": _ON,
     "previews.enabled": _ON,
     "previews.refused_domains": Setting([], _union),
     "media.allowed_types": Setting([], _allowed_types),

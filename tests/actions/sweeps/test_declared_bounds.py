@@ -55,6 +55,8 @@ def of_length(kind: inspect.Type, length: int) -> Any:
         return [minimal_value(kind.item_type)] * length
     if isinstance(kind, inspect.DictType):
         return dict.fromkeys(map(str, range(length)), minimal_value(kind.value_type))
+    if isinstance(kind, inspect.BytesType):
+        return bytes(length)
     # Lengths count code points. This letter has four bytes, or two UTF-16 units.
     return ("\U00020000" if length < 10_000 else "a") * length
 

@@ -74,6 +74,8 @@ def minimal_value(kind: inspect.Type) -> Any:
             return [minimal_value(kind.item_type)] * (kind.min_length or 0)
         case inspect.StrType():
             return "a" * (kind.min_length or 2)
+        case inspect.BytesType():
+            return "AA=="
         case inspect.IntType() | inspect.FloatType():
             return kind.ge or 1
         case inspect.LiteralType():

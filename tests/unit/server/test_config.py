@@ -126,6 +126,7 @@ TEXTS = {
     "viewer_kbps": "5000",
     "upload_kbps": "20000",
     "enabled": "False",
+    "allow_encryption": "False",
     "refused_domains": "example.org,example.net",
     "provider": "giphy",
     "message_length": "8000",

@@ -58,6 +58,7 @@ VALUES = re.compile(r"\{([^{}]+)\}")
 OPAQUE = [
     # Wrappers, whose callers are scanned instead.
     ("actions/console/console.ts", CONSOLE + UNKNOWN),
+    ("actions/e2ee/session.ts", "{} /api/v10{}"),
     *[("actions/messages/unfinished.ts", "{} /api/v10{}")] * 2,
     ("actions/messages/unfinished.ts", "GET /api/v10{}"),
     ("api/client.ts", "{} /api/v10{}"),

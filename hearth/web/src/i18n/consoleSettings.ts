@@ -37,7 +37,7 @@ export const consoleSettings = texts("consoleSettings", {
       options: { auto: "Allowed, unless registration is closed", on: "Allowed", off: "Not allowed" },
     },
     "archive.enabled": { label: "Allow public archives", hint: "Communities can publish forums and announcement channels for search engines and readers without an account. Their Join buttons let anyone sign up, unless registration is closed." },
-    "encrypted_dms.enabled": { label: "Allow new encrypted DMs", hint: "You can't read encrypted DMs, except for reported messages. Existing ones keep working if you turn this off." },
+    "dms.allow_encryption": { label: "Allow new encrypted DMs", hint: "You can't read encrypted DMs, except for reported messages. Existing ones keep working if you turn this off." },
     "communities.creators": { label: "Who can create communities", hint: "A community's owner can invite new people to this server.", options: { everyone: "Everyone", operators: "Operators" } },
     "discovery.enabled": { label: "Allow communities in Discover", hint: "Everyone with an account can find and join a listed community." },
     "moderation.keep_deleted_hours": { label: "Retention of deleted content (hours)", hint: "How long moderators can restore deleted content, and how long local backups last. Lowering it also purges older deletions, after a day." },

@@ -67,6 +67,13 @@ function requests(): Usage[] {
     ...["consoleCall", "createCall", "createList"].flatMap((wrapper) =>
       importedCalls(wrapper, ([name]) => possibleStrings("POST /api/v10/console/calls/", name)),
     ),
+    // The accounts and conversations of encrypted DMs are given `request` as their `call`.
+    ...scan(/\.call[<(]/, (report, file) => ({
+      MemberExpression(path) {
+        if (!file.startsWith("core/e2ee/") || !path.get("property").isIdentifier({ name: "call" }) || path.key !== "callee") return;
+        report(describeUse(path, ([method, url]) => possibleStrings(method, " /api/v10", url)));
+      },
+    })),
     ...scan(/\bfetch\(|XMLHttpRequest/, (report) => ({
       Identifier(path) {
         if (["fetch", "XMLHttpRequest"].includes(path.node.name)) report(describeUse(path, describeFetch));

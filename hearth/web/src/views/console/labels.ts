@@ -38,7 +38,7 @@ export const consoleLabels = {
     consoleFrame: "names.settings",
     consoleSettings: "parts",
     "consoleSettings.fields": `server registration.mode.label registration.guests.label
-      archive.enabled.label encrypted_dms.enabled.label communities.creators.label
+      archive.enabled.label dms.allow_encryption.label communities.creators.label
       discovery.enabled.label moderation.keep_deleted_hours.label limits applications.creators.label
       applications.per_person.label interactions.answer_seconds.label media gifs.provider.label gifs.client_key.label
       gifs.api_key.label gifs.rating.label previews`,

@@ -21,7 +21,7 @@ const PARTS: [keyof typeof text.parts, Name[]][] = [
       "media.sticker_packs",
       "discovery.enabled",
       "archive.enabled",
-      "encrypted_dms.enabled",
+      "dms.allow_encryption",
     ],
   ],
   ["content", ["limits.message_length", "limits.emojis", "limits.stickers", "limits.sounds"]],
