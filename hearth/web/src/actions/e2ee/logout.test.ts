@@ -14,7 +14,12 @@ import { deleteAccount, disableAccount } from "../users/ownData.ts";
 import { enter, logOut, lost } from "../users/session.ts";
 import { syncKeys } from "./session.ts";
 
-vi.mock("../../gateway/socket.ts");
+vi.mock("../../gateway/socket.ts", () => ({
+  Connection: class {
+    stop() {}
+    hurry() {}
+  },
+}));
 vi.mock("../notifications/readMarks.ts", () => ({ flushMarks: async () => {}, resetMarks() {} }));
 
 const annsKeys = { ...NO_KEYS, dmKey: "ANN", isSaved: true };
