@@ -2,6 +2,8 @@
 
 import json
 import re
+from collections.abc import Callable
+from unittest.mock import patch
 from urllib.parse import unquote
 
 import pytest
@@ -9,8 +11,9 @@ import segno
 from playwright.async_api import Browser, Locator, Page, Request, expect
 
 from tests.support.e2e.browser import WebUser, give_authenticator, navigate, visitor
+from tests.support.e2e.e2ee import encrypted_dm
 from tests.support.e2e.screens import look
-from tests.support.harness import PASSWORD, Server
+from tests.support.harness import PASSWORD, Client, Server
 
 SETTINGS = "/settings/privacy"
 NEW_PASSWORD = "another horse"
@@ -118,7 +121,9 @@ def encodes(image_url: str, text: str) -> bool:
     squares = re.findall(r"M(\d+)0,(\d+)0h", unquote(image_url))
     drawn = {(int(x) - 4, int(y) - 4) for x, y in squares}
     for mask in range(8):
-        rows = segno.make_qr(text, error="m", mask=mask, boost_error=False).matrix
+        # segno pads data that already ends with a whole byte.
+        with patch("segno.encoder.write_padding_bits"):
+            rows = segno.make_qr(text, error="m", mask=mask, boost_error=False).matrix
         if drawn == {(x, y) for y, row in enumerate(rows) for x, dark in enumerate(row) if dark}:
             return True
     return False
@@ -270,3 +275,18 @@ async def test_other_devices_follow_a_replaced_key(browser: Browser, server: Ser
     await unlock(other, new_key)
     await expect_ready(other, new_key)
     assert new_key != old_key
+
+
+async def test_the_key_opens_a_locked_conversation(
+    browser: Browser, server: Server, clients: Callable[[str], Client]
+) -> None:
+    channel, ann, bob = await encrypted_dm(clients)
+    await bob.send(channel, "The kiln is hot")
+    page = (await WebUser.open(browser, server, "ann", path=f"/channels/@me/{channel}")).page
+    panel = page.get_by_role("region", name="Unlock encrypted DMs")
+    await panel.get_by_label("DM key").fill(bob.keys.dm_key)
+    await expect(panel).to_contain_text("This key doesn't belong to your account.")
+    await look(page, "key-locked")
+    await panel.get_by_label("DM key").fill(ann.keys.dm_key)
+    await expect(page.get_by_role("article").get_by_text("The kiln is hot")).to_be_visible()
+    await expect(panel).to_have_count(0)

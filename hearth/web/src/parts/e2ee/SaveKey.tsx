@@ -28,7 +28,8 @@ export function SaveKeyDialog(props: { onDone?: () => void; onClose: () => void 
   return (
     <Dialog title={text.title} intro={text.intro} keepsDraft onClose={props.onClose}>
       <RecoveryKey value={keyState().dmKey ?? ""}>
-        <Button icon="download" onClick={download}>
+        {/* A focused field would open a phone's keyboard over the key. */}
+        <Button icon="download" autofocus onClick={download}>
           {text.download}
         </Button>
       </RecoveryKey>

@@ -51,7 +51,10 @@ function EnterKey(): JSX.Element {
           </Show>
         )}
       </For>
-      <p class="soft small">{text.otherDevice}</p>
+      {/* A logout would erase an older key, whose history the new one may lack. */}
+      <Show when={keyStatus() === "locked"}>
+        <p class="soft small">{text.otherDevice}</p>
+      </Show>
       <div class={styles.actions}>
         <Show when={keyStatus() === "outdated"}>
           <Button onClick={secure}>{securityEvents.banner.notMe}</Button>
