@@ -17,7 +17,7 @@ import { actionsOf } from "../src/parts/messages/messageMenu.ts";
 import { Places } from "../src/parts/messages/share/Places.tsx";
 import { placeLines } from "../src/parts/messages/timeline/rows.ts";
 import { headerCommands } from "../src/parts/shell/headerCommands.ts";
-import { lockReason } from "../src/store/e2ee/conversations.ts";
+import { hasQuestions, lockReason } from "../src/store/e2ee/conversations.ts";
 import { keyState, keyStoreOf, noteReview, setKeyStatus } from "../src/store/e2ee/keys.ts";
 import { chooseSpeaker, speechIn } from "../src/store/messages/characters.ts";
 import { draft, draftOf, outgoingIn } from "../src/store/messages/outbox.ts";
@@ -109,12 +109,16 @@ test.each([
   { kind: "stale", isAnswer: false, count: 0 },
 ] as const)("a $kind card leads to $count requests (answering: $isAnswer)", async ({ kind, isAnswer, count }) => {
   const onClose = vi.fn();
-  protocol.start.mockRejectedValue(new Doubt([{ kind, user: bob.id }]));
+  const questions = [{ kind, user: bob.id }];
+  noteReview(GROUP, { ...SETTLED, questions });
+  protocol.start.mockRejectedValue(new Doubt(questions));
   render(() => <EncryptionDialog channelId={GROUP} isAnswer={isAnswer} onClose={onClose} />);
   click("Encrypt");
   if (kind === "missing") await waitFor(() => expect(onClose).toHaveBeenCalled());
   else await screen.findByText(/has replaced/);
   expect(sent(`POST /channels/${GROUP}/encryption-request`)).toHaveLength(count);
+  encrypt();
+  expect(hasQuestions(GROUP)).toBe(false);
 });
 
 test("a question keeps the draft, and Continue accepts the card that was shown", async () => {

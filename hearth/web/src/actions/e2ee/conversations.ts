@@ -4,7 +4,7 @@ import { ChannelType, type Id } from "../../core/api/types.ts";
 import { questionCard } from "../../core/e2ee/roster.ts";
 import { type Card, Doubt, type Question } from "../../core/e2ee/types.ts";
 import { e2eeDialogs } from "../../i18n/e2eeDialogs.ts";
-import { keyState } from "../../store/e2ee/keys.ts";
+import { forgetReview, isEncrypted, keyState } from "../../store/e2ee/keys.ts";
 import { channels } from "../../store/guilds/channels.ts";
 import { serverConfig } from "../../store/shell/serverConfig.ts";
 import { myId } from "../../store/users/session.ts";
@@ -31,7 +31,14 @@ export function recheck(channelId: Id): Promise<void> {
   return next.done;
 }
 
-export const encryptConversation = (channelId: Id): Promise<void> => conversationOf(channelId).start();
+export async function encryptConversation(channelId: Id): Promise<void> {
+  try {
+    await conversationOf(channelId).start();
+  } finally {
+    // A card that is missing now must not stop the first message, once somebody else has started the encryption.
+    if (!isEncrypted(channelId)) forgetReview(channelId);
+  }
+}
 
 export async function requestEncryption(channelId: Id): Promise<void> {
   await request("POST", `/channels/${channelId}/encryption-request`);

@@ -73,6 +73,8 @@ export function noteReview(channelId: Id, review: Review): void {
   setReviews(channelId, reconcile(structuredClone(review), { key: null }));
 }
 
+export const forgetReview = (channelId: Id): void => setReviews(channelId, undefined);
+
 /** Return whether a conversation is encrypted. Once this device knows that, the server can't take it back. */
 export function isEncrypted(channelId: Id): boolean {
   return Boolean(channels[channelId]?.roster) || channelId in keyState().contacts.conversations;
