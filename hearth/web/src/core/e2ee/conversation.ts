@@ -116,7 +116,8 @@ export class Conversation {
   }
 
   /** Return whether an earlier review agrees with everything that this device has learned since. */
-  #stillHolds({ own, readers, questions }: State): boolean {
+  #stillHolds({ own, readers, questions, latest }: State): boolean {
+    if (!latest) return false;
     const { dmKey, contacts } = this.#account.store.read();
     const shown = this.#shown();
     const isAccepted = (card: Card) => isMember(contacts, this.#channel, card.user) && judgeCard(contacts, card) === "accepted";

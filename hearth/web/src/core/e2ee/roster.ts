@@ -57,35 +57,38 @@ function trustFirstRoster(contacts: Contacts, { channel, rosters }: Claim, me: C
 const isApplied = (contacts: Contacts, channel: Id, roster: Roster) =>
   contacts.conversations[channel]?.additions.includes(roster.hash) ?? false;
 
-/** Return whether a roster's additions count. `before` is missing if the chain from an applied roster is broken. */
-function isVouchedFor(contacts: Contacts, channel: Id, roster: Roster, before: Roster | undefined, me: Card): boolean {
+/** Return whether a roster has left somebody out since their last addition. Naming them again doesn't bring them back. */
+function isLeftOut(contacts: Contacts, channel: Id, rosters: Roster[], user: Id): boolean {
+  const enteredAt = rosters.findIndex((roster) => isApplied(contacts, channel, roster));
+  const addedAt = rosters.findLastIndex((roster) => roster.added.includes(user) && isApplied(contacts, channel, roster));
+  return rosters.findLastIndex((roster) => !namesUser(roster, user)) > Math.max(addedAt, enteredAt);
+}
+
+/** Return whether a roster's additions count. `chain` leads to it from an applied roster, or is empty. */
+function isVouchedFor(contacts: Contacts, channel: Id, roster: Roster, chain: Roster[], me: Card): boolean {
   if (acceptedCard(contacts, roster.user)?.key !== roster.key) return false;
   if (roster.user === me.user) return true;
-  return isMember(contacts, channel, roster.user) && before !== undefined && namesUser(before, roster.user);
+  return chain.length > 0 && isMember(contacts, channel, roster.user) && !isLeftOut(contacts, channel, chain, roster.user);
 }
 
 function applyAdditions(contacts: Contacts, { channel, rosters }: Claim, me: Card): Contacts {
   // The chain shows that an addition is newer than this account's entry, and not a replay from before it.
-  let before: Roster | undefined;
+  let chain: Roster[] = [];
   for (const roster of rosters) {
-    if (before?.hash !== roster.previous) before = undefined;
-    if (roster.added.length && isVouchedFor(contacts, channel, roster, before, me)) {
+    if (chain.at(-1)?.hash !== roster.previous) chain = [];
+    if (roster.added.length && isVouchedFor(contacts, channel, roster, chain, me)) {
       const cards = roster.members.filter((card) => roster.added.includes(card.user));
       contacts = addMembers(contacts, channel, cards, roster.hash);
     }
-    if (before || isApplied(contacts, channel, roster)) before = roster;
+    if (chain.length || isApplied(contacts, channel, roster)) chain.push(roster);
   }
   return contacts;
 }
 
-/** Drop whoever the server no longer lists, or a roster has left out since their last addition. */
 function applyDepartures(contacts: Contacts, { channel, rosters, members }: Claim): Contacts {
-  const enteredAt = rosters.findIndex((roster) => isApplied(contacts, channel, roster));
   for (const user of Object.keys(contacts.conversations[channel]?.members ?? {})) {
-    const addedAt = rosters.findLastIndex((roster) => roster.added.includes(user) && isApplied(contacts, channel, roster));
-    const leftAt = rosters.findLastIndex((roster) => !namesUser(roster, user));
     const isListed = members.some((member) => member.user === user);
-    if (!isListed || leftAt > Math.max(addedAt, enteredAt)) contacts = dropMember(contacts, channel, user);
+    if (!isListed || isLeftOut(contacts, channel, rosters, user)) contacts = dropMember(contacts, channel, user);
   }
   return contacts;
 }

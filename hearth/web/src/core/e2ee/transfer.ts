@@ -6,9 +6,13 @@ import type { KeyState } from "./types.ts";
 /** The passphrase has only 80 random bits. */
 const WORK_FACTOR = 15;
 
-export function lockTransfer({ dmKey, isSaved, identities }: KeyState, passphrase: string): Promise<string> {
-  // Contacts can be too large, and the new device gets them with its first sync.
-  const state: KeyState = { dmKey, isSaved, identities, contacts: NO_CONTACTS };
+/** The server accepts 64 KB. */
+const MAX_CONTACTS_CHARS = 56_000;
+
+export function lockTransfer({ dmKey, isSaved, identities, contacts }: KeyState, passphrase: string): Promise<string> {
+  // The first sync brings contacts too, but the server could answer it with older ones.
+  const fits = JSON.stringify(contacts).length <= MAX_CONTACTS_CHARS;
+  const state: KeyState = { dmKey, isSaved, identities, contacts: fits ? contacts : NO_CONTACTS };
   return lockText(JSON.stringify(state), passphrase, WORK_FACTOR);
 }
 
