@@ -47,6 +47,7 @@ _GRANT = f"{_USER} AND application_id IN shared_applications"
 _BOT = f"{_USER} AND user_id IN (SELECT id FROM main.users WHERE bot)"
 _UNEXPIRED = "expires_at_ms > 1000 * strftime('%s')"
 _CHARACTER_AVATAR = "path LIKE 'avatars/%' AND path <> 'avatars/' || user_id"
+_ENCRYPTED = "id IN (SELECT c.id FROM newer.channels c WHERE c.roster NOT NULL)"
 _SHARED = "users", "guilds", "channels", "applications"
 
 
@@ -147,7 +148,7 @@ CHOICES = (
         "group DM removals", "recipients", f"{_USER} AND channel_id IN shared_channels", "delete"
     ),
     Choice("encryption of DMs", "rosters", "channel_id IN shared_channels", "update insert"),
-    Choice("encryption of DMs", "channels", "guild_id IS NULL", "update", "roster"),
+    Choice("encryption of DMs", "channels", _ENCRYPTED, "update", "roster"),
     Choice("blocks and friendships", "relationships", _PAIR),
     Choice("user notes", "notes", _PAIR),
     Choice("deletions of characters", "characters", _USER, "delete", optional=True),

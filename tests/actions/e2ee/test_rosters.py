@@ -127,7 +127,7 @@ async def test_the_start_waits_for_a_queued_plain_message(
     await is_queued.wait()
     starting = asyncio.create_task(plain.post_roster())
     await asyncio.wait([starting], timeout=0.1)
-    monkeypatch.undo()
+    monkeypatch.setattr(log, "_commit", commit)
     commit()
     await sending
     with pytest.raises(ApiError) as caught:

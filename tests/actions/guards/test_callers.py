@@ -43,7 +43,7 @@ ADMITTED = {
     "operator": "OperatorScope OperatorGuildScope",
     "system": "SystemScope SystemUserScope SystemAggregateScope GuildLeaderScope CopyScope"
     " NodeScope FeedScope SystemGuildScope",
-    "": "BearerScope ArchiveScope",  # The channel is not published.
+    "": "BearerScope ArchiveScope ConversationScope",  # The channel is neither public nor a DM.
 }
 """The scopes that admit each set of callers. The user owns the guild and the bot."""
 

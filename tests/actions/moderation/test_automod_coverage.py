@@ -35,7 +35,8 @@ DECIDED = {
         contact_moderators""",
     "bots, webhooks and direct messages are exempt": """
         update_webhook_by_token execute_slack_compatible_webhook
-        execute_github_compatible_webhook add_group_dm_user create_interaction_response""",
+        execute_github_compatible_webhook add_group_dm_user create_interaction_response
+        create_roster""",
     "nobody reads the strings": """
         create_channel_invite update_invite_target_users update_self_voice_state update_call
         request_voice_state

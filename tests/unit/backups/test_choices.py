@@ -52,6 +52,10 @@ KEPT = {
         "UPDATE dm_key_files SET version = 3, data = x'03'",
         "DELETE FROM dm_key_files",
     ],
+    "encryption of DMs": [
+        "INSERT INTO rosters VALUES (1008, 2, 'next')",
+        "UPDATE channels SET roster = 'next' WHERE id = 1008",
+    ],
     "linked providers": ["DELETE FROM identities"],
     "email addresses": [
         "DELETE FROM mail_addresses",
@@ -387,6 +391,8 @@ def test_a_lost_opt_out_makes_the_next_bridge_ask(
 def test_an_unused_feature_is_no_loss(restore: Restore) -> None:
     change = "DELETE FROM bridge_consents; DELETE FROM bridged_channels"
     change += "; DELETE FROM dm_cards; DELETE FROM dm_key_files"
+    change += "; DELETE FROM rosters; UPDATE channels SET roster = NULL"
+    change += "; UPDATE scheduled_messages SET ciphertext = NULL, roster = NULL"
     assert "carried over" not in restore(change, "0068_webhook_takeovers")
 
 

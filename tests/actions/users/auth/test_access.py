@@ -172,7 +172,7 @@ SECRETS = {
     "Its secret is another service's or an application's.": "imports interactions",
     "Its bytes give no access.": """
         accounts used_challenges kept_blobs settings ephemeral_messages assets attachments
-        notification_decisions known_devices guest_visits dm_key_files""",
+        notification_decisions known_devices guest_visits dm_key_files scheduled_messages""",
 }
 """The tables that tie bytes to a user, by the kind of access that they store."""
 

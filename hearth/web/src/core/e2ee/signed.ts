@@ -45,10 +45,18 @@ export async function verify(text: string, expected: { type: string; channel: Id
   try {
     const fields = JSON.parse(line) as SignedFields;
     const isExpected = Object.entries(expected).every(([name, value]) => fields[name] === value);
-    if (!isExpected || !isId(fields.user)) return null;
+    if (!isExpected || !isId(fields.user) || countContainers(line) > MAX_CONTAINERS) return null;
     const isValid = await isValidSignature(base64.decode(signature), utf8ToBytes(line), base64.decode(fields.key));
     return isValid ? fields : null;
   } catch {
     return null;
   }
+}
+
+/** The server can't parse deep nesting, so an author could use it for a message whose report never verifies. */
+const MAX_CONTAINERS = 100;
+
+function countContainers(json: string): number {
+  const withoutStrings = json.replace(/"[^"\\]*(?:\\.[^"\\]*)*"/g, "");
+  return withoutStrings.match(/[[{]/g)?.length ?? 0;
 }
