@@ -93,7 +93,7 @@ export function SealedFile(props: { file: Attachment; sealed: OpenedFile; hideNa
     await container.querySelector<HTMLMediaElement>("audio, video")?.play();
   }
   return (
-    <div ref={container} style={{ display: "contents" }}>
+    <div ref={container} class={styles.sealed}>
       <Switch>
         <Match when={!isPlayable}>{link()}</Match>
         <Match when={!content.state().url}>
