@@ -134,7 +134,7 @@ export const userRows: Table = {
     USER_SETTINGS_UPDATE({ sets, keeps }) {
       const all = {
         status: "idle", locale: "en-GB", gif_consent: "KLIPY", guild_checklists: [GUILD], favorite_channels: ["7"], restricted_guilds: [OTHER_GUILD], default_guilds_restricted: true,
-        favorite_emojis: ["🦆"], friend_source_flags: { mutual_guilds: true }, custom_status: { text: "Baking" },
+        encryption_hint_seen: false, favorite_emojis: ["🦆"], friend_source_flags: { mutual_guilds: true }, custom_status: { text: "Baking" },
         guild_folders: [{ id: 1, name: "Clubs", color: 5, guild_ids: [GUILD] }],
       };
       sets(all, () => settings, all);
