@@ -55,6 +55,7 @@ KEPT = {
     "encryption of DMs": [
         "INSERT INTO rosters VALUES (1008, 2, 'next')",
         "UPDATE channels SET roster = 'next' WHERE id = 1008",
+        "UPDATE scheduled_messages SET ciphertext = x'01', roster = 'next'",
     ],
     "linked providers": ["DELETE FROM identities"],
     "email addresses": [
