@@ -38,11 +38,14 @@ function precompressed(): Plugin {
 const LATER = /\.(wasm|bin|txt)$|^assets\/(prism|twemoji|math)-|^assets\/inter-(?!latin-wght)|^(badge|icon)-(?!192)/;
 
 const TRANSLATION = new RegExp(`^/assets/(${LANGUAGES.join("|")})-`);
+/** Only a browser with a DM key keeps these. */
+const CRYPTOGRAPHY = /^\/assets\/(e2ee|open\.worker)-/;
 const CONSTANTS = { LANGUAGES: JSON.stringify(["en", ...LANGUAGES]) };
 
 interface Shell {
   files: string[];
   translations: string[];
+  cryptography: string[];
   version: string;
 }
 
@@ -54,12 +57,19 @@ async function shellOf(assets: [string, string | Uint8Array][]): Promise<Shell> 
   const all = [...assets, ...own].filter(([name]) => !LATER.test(name) && name !== "index.html").sort(([a], [b]) => (a < b ? -1 : 1));
   const hash = createHash("sha256").update(page).update(await firstScript());
   for (const [name, body] of all) hash.update(name).update(body);
-  const { files = [], translations = [] } = Object.groupBy(all.map(([name]) => `/${name}`), (path) => (TRANSLATION.test(path) ? "translations" : "files"));
-  return { files, translations, version: hash.digest("hex").slice(0, 16) };
+  const kindOf = (path: string) => (TRANSLATION.test(path) ? "translations" : CRYPTOGRAPHY.test(path) ? "cryptography" : "files");
+  const { files = [], translations = [], cryptography = [] } = Object.groupBy(all.map(([name]) => `/${name}`), kindOf);
+  return { files, translations, cryptography, version: hash.digest("hex").slice(0, 16) };
 }
 
+/** A worker shows no texts but those that a page has left for it, so the catalogs that it imports stay in English. */
+const withoutTranslations: Plugin = {
+  name: "without-translations",
+  load: { filter: { id: /\/i18n\/index\.ts$/ }, handler: () => "export const texts = (_area, english) => english;" },
+};
+
 /** Build a file with all its imports into one script. */
-async function oneScript(file: string, define: Record<string, string> = {}): Promise<string> {
+async function oneScript(file: string, define: Record<string, string> = {}, plugins: Plugin[] = []): Promise<string> {
   const output = { format: "iife", entryFileNames: "script.js" } as const;
   const input = join(import.meta.dirname, file);
   const result = await build({
@@ -67,6 +77,7 @@ async function oneScript(file: string, define: Record<string, string> = {}): Pro
     logLevel: "error",
     publicDir: false,
     define,
+    plugins,
     build: { write: false, target: "es2024", modulePreload: { polyfill: false }, rolldownOptions: { input, output } },
   });
   const [{ output: [script] }] = [result].flat() as { output: { code: string }[] }[];
@@ -99,7 +110,7 @@ function early(): Plugin {
 
 /** The service worker as one script at a fixed address: its place decides which pages it serves. */
 function worker(): Plugin {
-  const made = (shell: Shell) => oneScript("src/worker/sw.ts", { SHELL: JSON.stringify(shell) });
+  const made = (shell: Shell, e2eePath = "") => oneScript("src/worker/sw.ts", { SHELL: JSON.stringify(shell), E2EE_SCRIPT: JSON.stringify(e2eePath) });
   return {
     name: "worker",
     generateBundle: {
@@ -107,14 +118,15 @@ function worker(): Plugin {
       order: "post",
       async handler(_, bundle) {
         const assets = Object.values(bundle).map((one): [string, string | Uint8Array] => [one.fileName, one.type === "chunk" ? one.code : one.source]);
-        this.emitFile({ type: "asset", fileName: "sw.js", source: await made(await shellOf(assets)) });
+        const e2ee = this.emitFile({ type: "asset", name: "sw-e2ee.js", source: await oneScript("src/worker/e2ee.ts", {}, [withoutTranslations]) });
+        this.emitFile({ type: "asset", fileName: "sw.js", source: await made(await shellOf(assets), `/${this.getFileName(e2ee)}`) });
       },
     },
     configureServer(server) {
       server.middlewares.use("/sw.js", (_, reply) => {
         reply.setHeader("Content-Type", "text/javascript");
         // While the client is developed, its files always come from the server.
-        void made({ files: [], translations: [], version: "" }).then((code) => reply.end(code));
+        void made({ files: [], translations: [], cryptography: [], version: "" }).then((code) => reply.end(code));
       });
     },
   };

@@ -134,3 +134,11 @@ test("a logout first sends a deletion that could still be undone, and waits for 
   await vi.advanceTimersByTimeAsync(1000);
   expect(session.phase).toBe("out");
 });
+
+test.each([logOut, lost])("the end of a session removes the service worker's keys: %o", async (end) => {
+  const remove = vi.fn<(name: string) => Promise<boolean>>(() => Promise.resolve(true));
+  vi.stubGlobal("caches", { delete: remove });
+  void end();
+  await vi.waitFor(() => expect(session.phase).toBe("out"), 30_000);
+  expect(remove).toHaveBeenCalledWith("hearth.person");
+});

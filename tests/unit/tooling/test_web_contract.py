@@ -63,6 +63,7 @@ OPAQUE = [
     ("actions/messages/unfinished.ts", "GET /api/v10{}"),
     ("api/client.ts", "{} /api/v10{}"),
     ("api/client.ts", "{} /api/v10{}?{}"),
+    ("worker/api.ts", "{} /api/v10{}"),
     ("api/download.ts", "GET {}"),
     ("api/remotes.ts", "GET {}"),
     *[("api/watchedFetch.ts", "GET {}")] * 5,

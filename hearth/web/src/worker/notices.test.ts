@@ -134,3 +134,11 @@ test.each([
   expect(new Set(bodies).size).toBe(1);
   expect(shown.mock.calls.map(([, options]) => options)).toMatchObject(notices);
 });
+
+test("a reply in a DM goes out once the server has confirmed that it isn't encrypted", async () => {
+  const { click } = browser([]);
+  const server = vi.fn<(url: string, init: RequestInit) => Promise<Response>>(async () => Response.json({ id: "2" }));
+  vi.stubGlobal("fetch", server);
+  await click("/channels/@me/2/3", { action: "reply", reply: "hi" });
+  expect(server.mock.calls.map(([url, { method }]) => `${method} ${url}`)).toEqual(["GET /api/v10/channels/2", "POST /api/v10/channels/2/messages"]);
+});

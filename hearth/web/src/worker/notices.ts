@@ -1,21 +1,17 @@
 // Shows the notifications of pushes and pages, and acts on a click.
-import { responderOf } from "../core/api/responder.ts";
 import { makeNonce } from "../core/api/snowflake.ts";
-import { storedPerson } from "../core/notifications/person.ts";
+import type { Channel } from "../core/api/types.ts";
+import type { Call } from "../core/e2ee/types.ts";
+import { type Person, storedPerson } from "../core/notifications/person.ts";
 import { messageOf, pathOf, type Pushed } from "../core/notifications/pushed.ts";
+import { createRequester } from "./api.ts";
 import type { ClickEvent, Scope, Shown } from "./types.ts";
 import { saveAnswer } from "../core/notifications/answer.ts";
 
-const API = "/api/v10";
 const RING_VIBRATION_MS = [600, 300, 600, 300, 600, 300, 600];
 
 /** WebKit ends a subscription after three pushes that show nothing in time, so no step may hold one up for longer. */
 const MAX_WAIT_MS = 2000;
-
-/** All attempts of a request end within 30 seconds, because the browser may then stop the worker. */
-const MAX_ATTEMPTS = 3;
-const ATTEMPT_TIMEOUT_MS = 8000;
-const RETRY_MS = 2000;
 
 /** Return the result of some work, or null if it fails or hangs. */
 export function unlessStuck<T>(work: Promise<T>): Promise<T | null> {
@@ -32,18 +28,20 @@ let lastShown = "";
  * silent push all the same, so the server sends few of them, and names the other read tags in the next push.
  */
 export async function show(scope: Scope, text: string | undefined): Promise<void> {
-  const person = await unlessStuck(storedPerson());
   const here = scope.registration.scope;
   const pushed = read(text);
   const told: Partial<Pushed["notification"]> = pushed?.notification ?? {};
   const path = pathOf(told.navigate, here);
+  // Both steps share one wait.
+  const loading = storedPerson();
+  const [person, opened] = await Promise.all([unlessStuck(loading), unlessStuck(openBody(scope, loading, told, path))]);
   const done = told.data?.kind === "read";
   const isRepeat = messageOf(path) !== null && lastShown === `${told.tag} ${path}`;
   lastShown = `${told.tag} ${path}`;
   const silent = done || isRepeat || told.silent === true;
   const at = told.timestamp ?? Date.now();
   const options: Shown = {
-    body: told.body ?? (told.title ? "" : person?.words.news),
+    body: opened ?? told.body ?? (told.title ? "" : person?.words.news),
     tag: told.tag ?? "",
     icon: told.icon ? pathOf(told.icon, here) : "/icon-192.png",
     badge: "/badge-96.png",
@@ -51,7 +49,7 @@ export async function show(scope: Scope, text: string | undefined): Promise<void
     // Without this, a notification that replaces another one makes no sound. It needs a tag.
     renotify: !silent && Boolean(told.tag),
     timestamp: at,
-    data: { path, at },
+    data: { path, at, encrypted: told.data?.encrypted },
   };
   if (told.data?.kind === "call") {
     options.requireInteraction = true;
@@ -73,6 +71,18 @@ export async function show(scope: Scope, text: string | undefined): Promise<void
   if (told.tag && /iPhone|iPad|Macintosh/.test(navigator.userAgent)) await close(scope, told.tag, at - 1);
   for (const [tag, readAt] of Object.entries(told.data?.dismiss ?? {})) await close(scope, tag, readAt);
   await badge(pushed?.app_badge);
+}
+
+/** Return a push's body with the text of its encrypted message, or null if that must not or can't be shown. */
+async function openBody(scope: Scope, loading: Promise<Person | null>, told: Partial<Pushed["notification"]>, path: string): Promise<string | null> {
+  const { body = "", data: { placeholder } = {} } = told;
+  const about = messageOf(path);
+  const person = await loading;
+  if (!placeholder || !body.includes(placeholder) || !about || !person?.e2ee) return null;
+  const text = await scope.e2ee?.readText(person.e2ee, createRequester(person.token), about.channel, about.message);
+  // In a group, the sender's name comes first, and it could contain the same words.
+  const at = body.lastIndexOf(placeholder);
+  return text ? body.slice(0, at) + text + body.slice(at + placeholder.length) : null;
 }
 
 /** Return the body of a push, or null if it has another form. */
@@ -105,35 +115,38 @@ export async function clicked(scope: Scope, event: ClickEvent): Promise<void> {
   if (!data?.hasReply) notification.close();
   const path = String(data?.path ?? "/");
   const dm = /^\/channels\/@me\/(\d+)/.exec(path)?.[1];
-  if (dm && action === "decline") return tell(scope, notification, `/channels/${dm}/call/stop-ringing`, {});
+  if (dm && action === "decline") return tell(scope, notification, (call) => call("POST", `/channels/${dm}/call/stop-ringing`, {}));
   if (dm && action === "answer") await saveAnswer(dm).catch(() => {});
   const about = messageOf(path);
-  if (about && action === "read") return tell(scope, notification, `/channels/${about.channel}/messages/${about.message}/ack`, { token: null });
-  if (about && reply?.trim()) {
-    const message_reference = { message_id: about.message, fail_if_not_exists: false };
-    const nonce = makeNonce(Date.now(), Math.random);
-    return tell(scope, notification, `/channels/${about.channel}/messages`, { content: reply, message_reference, archive_consent: false, nonce, enforce_nonce: true, last_read_id: about.message });
-  }
+  if (about && action === "read") return tell(scope, notification, (call) => call("POST", `/channels/${about.channel}/messages/${about.message}/ack`, { token: null }));
+  if (about && reply?.trim()) return tell(scope, notification, (call, person) => postReply(scope, person, call, notification, reply), reply);
   await open(scope, path, action === "reply");
 }
 
-/** Send a request that is safe to repeat. If it fails, show the notification again, with the text that the person wrote. */
-async function tell(scope: Scope, about: Notification, path: string, body: { content?: string; [field: string]: unknown }): Promise<void> {
+/** Post a reply. It goes out as plain text only if neither this device nor the server knows of an encryption. */
+async function postReply(scope: Scope, person: Person, call: Call, about: Notification, content: string): Promise<unknown> {
+  const { path, encrypted } = about.data as { path: string; encrypted?: boolean };
+  const { channel, message } = messageOf(path) as { channel: string; message: string };
+  const message_reference = { message_id: message, fail_if_not_exists: false };
+  const nonce = makeNonce(Date.now(), Math.random);
+  const body = { content, message_reference, archive_consent: false, nonce, enforce_nonce: true, last_read_id: message };
+  let isEncrypted = encrypted || person.e2ee?.channels.includes(channel);
+  // Somebody may have encrypted the conversation since a page was last open.
+  if (!isEncrypted && path.startsWith("/channels/@me/")) isEncrypted = Boolean((await call<Channel>("GET", `/channels/${channel}`)).roster);
+  if (!isEncrypted) return call("POST", `/channels/${channel}/messages`, body);
+  if (!scope.e2ee || !person.e2ee) throw new Error("This device has no DM key.");
+  return scope.e2ee.reply(person.e2ee, call, channel, body);
+}
+
+/** Do what a button says. If that fails, show the notification again, with the text that the person wrote. */
+async function tell(scope: Scope, about: Notification, work: (call: Call, person: Person) => Promise<unknown>, written?: string): Promise<void> {
   const person = await storedPerson();
-  if (!person) return open(scope, String(about.data.path), false);
-  const headers = { Authorization: person.token, "Content-Type": "application/json" };
-  for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt += 1) {
-    if (attempt > 1) await new Promise((done) => setTimeout(done, RETRY_MS));
-    const signal = AbortSignal.timeout(ATTEMPT_TIMEOUT_MS);
-    const answer = await fetch(API + path, { method: "POST", headers, body: JSON.stringify(body), redirect: "manual", signal }).catch(() => null);
-    if (!answer) continue;
-    const responder = await responderOf(answer);
-    if (responder === "hearth" && answer.ok) return;
-    if (responder !== "proxy" && answer.status < 500) break;
-  }
-  const failed = [person.words.failed, body.content].filter(Boolean).join("\n");
+  if (!person && !written) return open(scope, String(about.data.path), false);
+  const isDone = person && (await work(createRequester(person.token), person).then(() => true, () => false));
+  if (isDone) return;
+  const failed = [person?.words.failed, written].filter(Boolean).join("\n");
   // This is the only copy of a reply, so nothing replaces or closes it but its author.
-  const hasReply = Boolean(body.content);
+  const hasReply = Boolean(written);
   const tag = hasReply ? "" : about.tag;
   await scope.registration.showNotification(about.title, { body: failed, tag, icon: about.icon, data: { ...about.data, hasReply } });
 }

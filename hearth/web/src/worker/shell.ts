@@ -8,8 +8,9 @@ import { precache } from "./precache.ts";
 import { type FetchEvent, type Route, scope } from "./types.ts";
 
 /** The paths of all files that the client needs, and a hash of their content. The build sets both. */
-declare const SHELL: { files: string[]; translations: string[]; version: string };
-const { files, translations, version } = SHELL;
+declare const SHELL: { files: string[]; translations: string[]; cryptography: string[]; version: string };
+const { files, translations, cryptography, version } = SHELL;
+const [language, usesEncryption] = location.search.slice(1).split("&");
 
 const NAME = "hearth.shell.";
 /** The last client stays for pages that still run it. Their later parts are no longer on the server. */
@@ -37,7 +38,8 @@ const ROUTES: Route[] = [
 async function keep(): Promise<void> {
   const mine = await caches.open(NAME + version);
   await precache(mine, "/");
-  const left = [...files, ...translations.filter((file) => file.startsWith(`/assets/${location.search.slice(1)}-`))];
+  const left = [...files, ...translations.filter((file) => file.startsWith(`/assets/${language}-`))];
+  if (usesEncryption) left.push(...cryptography);
   const lane = async () => {
     for (let file = left.shift(); file; file = left.shift()) await precache(mine, file);
   };

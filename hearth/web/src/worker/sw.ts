@@ -11,6 +11,15 @@ import { clicked, show, unlessStuck } from "./notices.ts";
 import "./share.ts";
 import { scope } from "./types.ts";
 
+/** The path of e2ee.ts as a script of its own. The build sets it. */
+declare const E2EE_SCRIPT: string;
+
+// Only a browser with a DM key loads the cryptography. A worker can't import it later, so the page names it in the URL.
+if (E2EE_SCRIPT && location.search.endsWith("&e2ee")) {
+  const rules = { createScriptURL: () => E2EE_SCRIPT };
+  scope.importScripts((scope.trustedTypes?.createPolicy("hearth-url", rules) ?? rules).createScriptURL());
+}
+
 /** Show notifications one after the other, so that an older one never replaces a newer one. */
 let last: Promise<void> = Promise.resolve();
 const queue = (text: string | undefined): Promise<void> => (last = unlessStuck(last).then(() => show(scope, text)));

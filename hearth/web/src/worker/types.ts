@@ -50,6 +50,10 @@ export interface Shown extends NotificationOptions {
 }
 
 export interface Scope {
+  /** Set by e2ee.ts, if that was imported. */
+  e2ee?: typeof import("./e2ee.ts");
+  trustedTypes?: { createPolicy<Rules>(name: string, rules: Rules): Rules };
+  importScripts(url: string): void;
   registration: ServiceWorkerRegistration;
   clients: {
     matchAll(options: { type: "window"; includeUncontrolled: boolean }): Promise<Page[]>;

@@ -74,6 +74,12 @@ function requests(): Usage[] {
         report(describeUse(path, ([method, url]) => possibleStrings(method, " /api/v10", url)));
       },
     })),
+    ...scan(/\bcall[<(]/, (report, file) => ({
+      Identifier(path) {
+        if (!file.startsWith("worker/") || path.node.name !== "call" || path.key !== "callee") return;
+        report(describeUse(path, ([method, url]) => possibleStrings(method, " /api/v10", url)));
+      },
+    })),
     ...scan(/\bfetch\(|XMLHttpRequest/, (report) => ({
       Identifier(path) {
         if (["fetch", "XMLHttpRequest"].includes(path.node.name)) report(describeUse(path, describeFetch));

@@ -3,18 +3,22 @@ import { unwrap } from "solid-js/store";
 import { request } from "../../api/client.ts";
 import { browserOf } from "../../core/shell/browser.ts";
 import { isApplePhone } from "../../core/shell/ios.ts";
-import { keepPerson } from "../../core/notifications/person.ts";
+import { keepPerson, type Person } from "../../core/notifications/person.ts";
 import { deviceNow } from "../../core/time/serverClock.ts";
 import type { Id } from "../../core/api/types.ts";
 import { notifications as text } from "../../i18n/notifications.ts";
 import { reached, setReached, setWanted, wanted } from "../../store/notifications/alertPrefs.ts";
 import { notePreferences, preferenceChanges, type Preferences, preferences } from "../../store/notifications/alerts.ts";
-import { token } from "../../store/users/session.ts";
+import { myId, session, token } from "../../store/users/session.ts";
 import { fresh } from "../shell/fresh.ts";
 import { inTurn } from "../shell/inTurn.ts";
 import { applyChange, type Change, rebase } from "../shell/rebase.ts";
 import { startWorker, worker } from "../shell/worker.ts";
 import { ringing } from "../../i18n/ringing.ts";
+import { messages } from "../../i18n/messages.ts";
+import { isEncrypted, keyState } from "../../store/e2ee/keys.ts";
+import { privateList } from "../../store/guilds/channels.ts";
+import { nameIn } from "../../store/guilds/guilds.ts";
 
 /** Why this device cannot show notifications. `home`: iPhones need the app on the Home Screen first. */
 export type Obstacle = "insecure" | "home" | "browser" | "denied";
@@ -157,8 +161,31 @@ async function register(current: string): Promise<void> {
   const running = await startWorker();
   // Somebody may have logged out while the browser started the worker.
   if (token() !== current) return;
-  await keepPerson({ token: current, words: { ...text.worker, answer: ringing.answer, decline: ringing.decline } }).catch(() => {});
+  await sharePerson();
   await subscribe(running);
+}
+
+function describeEncryption(): Person["e2ee"] {
+  const keys = keyState();
+  const listed = privateList().filter(({ id }) => isEncrypted(id));
+  if (!keys.dmKey && !listed.length) return undefined;
+  const members = [myId(), ...listed.flatMap((channel) => channel.recipient_ids ?? [])];
+  return {
+    user: myId(),
+    keys,
+    channels: [...listed.map(({ id }) => id), ...Object.keys(keys.contacts.conversations)],
+    names: Object.fromEntries(members.map((id) => [id, nameIn(undefined, id)])),
+    brief: { voice: messages.brief.voice, files: messages.brief.files },
+  };
+}
+
+/** Give the service worker what it needs for notifications. Run this in an effect to keep that current. */
+export async function sharePerson(): Promise<void> {
+  const current = token();
+  // Until the user is known, their encrypted conversations would count as plain.
+  if (!current || !wanted() || !session.me) return;
+  const words = { ...text.worker, answer: ringing.answer, decline: ringing.decline };
+  await keepPerson({ token: current, words, e2ee: describeEncryption() }).catch(() => {});
 }
 
 /** Subscribe to pushes with the server's key, and register the address. */

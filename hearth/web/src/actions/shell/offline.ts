@@ -26,13 +26,14 @@ import { open } from "../messages/messages.ts";
 import { keepPictures } from "../messages/media/pictures.ts";
 import { queuedReactions } from "../messages/unfinished.ts";
 import { prefetched, startPrefetching } from "./prefetch.ts";
-import { whenSettled } from "../../store/shell/settled.ts";
+import { painted, whenSettled, whenWanted } from "../../store/shell/settled.ts";
 import { installWorker } from "./worker.ts";
 import { avatarIn } from "../../store/users/avatars.ts";
 import { afterRetention } from "../../core/moderation/retention/rules.ts";
 import { whenIdle } from "../../core/time/idle.ts";
 import { channelRules, setChannelRules } from "../../store/moderation/retention/rules.ts";
 import { serverConfig } from "../../store/shell/serverConfig.ts";
+import { keyState } from "../../store/e2ee/keys.ts";
 
 /** Maximum channels whose messages are kept: those visited last. */
 const MOST_CHANNELS = 10;
@@ -227,7 +228,11 @@ export async function prepare(isInstalled = false): Promise<void> {
   started = true;
   const renewed = renew();
   // The worker loads many files. Nothing waits for them.
-  createRoot(() => whenSettled(installWorker));
+  createRoot(() => {
+    whenSettled(installWorker);
+    // With a DM key, it needs the cryptography too.
+    whenWanted(() => painted() && Boolean(keyState().dmKey), installWorker);
+  });
   createRoot(() => {
     let timer: ReturnType<typeof setTimeout> | undefined;
     let openedTimer: typeof timer;

@@ -1,9 +1,14 @@
 // The service worker of this browser. It opens the client without a server, and receives pushes.
 import { common } from "../../i18n/common.ts";
 import { language } from "../../i18n/index.ts";
+import type { KeyState } from "../../core/e2ee/types.ts";
+import { KEY_STATES, readAll } from "../../store/shell/kept.ts";
 
-/** The worker precaches only the translation that its URL names. */
-const WORKER = language === "en" ? "/sw.js" : `/sw.js?${language}`;
+/** The worker loads only the translation that its URL names, and the cryptography only for a browser with a DM key. */
+function workerUrl(): string {
+  if (Object.values(readAll<KeyState>(KEY_STATES)).some(({ dmKey }) => dmKey)) return `/sw.js?${language}&e2ee`;
+  return language === "en" ? "/sw.js" : `/sw.js?${language}`;
+}
 
 interface Policy {
   createScriptURL(url: string): string;
@@ -12,9 +17,9 @@ interface Policy {
 let policy: Policy | undefined;
 
 function register(): Promise<ServiceWorkerRegistration> {
-  const rules = { createScriptURL: () => WORKER };
+  const rules = { createScriptURL: workerUrl };
   policy ??= (window.trustedTypes?.createPolicy("hearth-url", rules) as Policy | undefined) ?? rules;
-  return navigator.serviceWorker.register(policy.createScriptURL(WORKER));
+  return navigator.serviceWorker.register(policy.createScriptURL(workerUrl()));
 }
 
 /** Wait for the end of a worker's installation, and return whether it succeeded. */

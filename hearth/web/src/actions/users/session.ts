@@ -35,6 +35,7 @@ import { dropShared } from "../../core/messages/shared.ts";
 import { watchNetwork } from "../../gateway/network.ts";
 import { reservePool } from "../../gateway/pool.ts";
 import { isGuestPage } from "../../core/shell/storage.ts";
+import { keepPerson } from "../../core/notifications/person.ts";
 
 export let connection: Connection | null = null;
 
@@ -249,6 +250,8 @@ function end(reason: string): void {
     resetKeyStatus();
   });
   if (isReplaced) keep(store.TOKEN, stored);
+  // The service worker's copy of the DM key must not outlast the session.
+  if (!isGuestPage && !(isReplaced && stored)) keepPerson(null).catch(() => {});
   if (!refused) return;
   keep(REFUSED, refused);
   void forgetEnded();

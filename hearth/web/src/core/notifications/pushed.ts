@@ -22,6 +22,9 @@ export interface Pushed {
       kind?: string;
       /** Other tags that were read elsewhere, and when. */
       dismiss?: Record<string, number>;
+      encrypted?: boolean;
+      /** The words in `body` that stand for an encrypted message's text. Absent if notifications hide the text. */
+      placeholder?: string;
     };
   };
   /** Unread mentions and DMs, for the badge of the installed app. */

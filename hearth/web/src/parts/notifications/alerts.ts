@@ -1,6 +1,6 @@
 // Notifications, sounds and badges of an open page. Loaded after the first page is on screen.
 import { createEffect, createMemo, createRoot, createSignal, on, onCleanup, untrack } from "solid-js";
-import { checkSubscription, hearPreferences, loadPreferences, renew } from "../../actions/notifications/push.ts";
+import { checkSubscription, hearPreferences, loadPreferences, renew, sharePerson } from "../../actions/notifications/push.ts";
 import { followTimeZone, reportTimeZone } from "../../actions/notifications/timeZone.ts";
 import { afterCrowd } from "../../actions/users/session.ts";
 import { startFocus } from "../../actions/messages/focus.ts";
@@ -258,6 +258,7 @@ export function startAlerts(): void {
     createEffect(closeAnswered);
     // Each log-in and each new password gives a new token, and the server forgets the devices of the old one.
     createEffect(on(token, () => void renew()));
+    createEffect(() => void sharePerson());
     const mentions = createMemo(() => (session.phase === "in" ? totalMentions() : 0));
     createEffect(() => void showCount(mentions()));
     // A push may have changed the badge while this page was frozen.
