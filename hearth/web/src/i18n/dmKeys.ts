@@ -45,7 +45,8 @@ export const dmKeys = texts("dmKeys", {
   },
   startOver: {
     title: "Start over with a new DM key?",
-    intro: "Messages that this device can't read stay locked unless you find the old key. Your contacts will see that your key changed.",
+    intro:
+      "Messages that this device can't read stay locked unless you find the old key. Your contacts will see that your key changed.",
     action: "Start over",
     lost: "Lost your key?",
   },

@@ -137,7 +137,9 @@ export function AddDevice(props: { onClose: () => void }): JSX.Element {
               <img src={drawQrCode(code().url)} alt={text.qr} />
               <Show when={trustUrl()}>{(url) => <p class="soft small">{remotes.phone.trust({ url: url() })}</p>}</Show>
               <p>{text.steps({ url: code().url.replace(/#.*/, "") })}</p>
-              <p class={styles.code} dir="ltr">{code().code}</p>
+              <p class={styles.code} dir="ltr">
+                {code().code}
+              </p>
               <p class="soft small">{text.warning}</p>
             </div>
           )}

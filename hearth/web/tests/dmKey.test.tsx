@@ -1,0 +1,50 @@
+// @vitest-environment happy-dom
+// The screens of the DM key offer only what its state allows.
+import { cleanup, render, screen } from "@solidjs/testing-library";
+import { afterEach, expect, test, vi } from "vitest";
+import { NO_KEYS } from "../src/core/e2ee/contacts.ts";
+import type { KeyState, KeyStatus } from "../src/core/e2ee/types.ts";
+import { SetUpDialog } from "../src/parts/e2ee/SetUp.tsx";
+import { keyStoreOf, setKeyStatus } from "../src/store/e2ee/keys.ts";
+import { apply } from "../src/store/index.ts";
+import { DmKey } from "../src/views/users/DmKey.tsx";
+import { ann, ready } from "./support/session.ts";
+
+vi.mock("../src/actions/e2ee/ownKey.ts", () => ({
+  listPasskeyCopies: async () => [{ passkey: { name: "Laptop" } }],
+  ownSafetyCode: async () => "12345",
+}));
+vi.mock("../src/actions/users/signIn.ts", () => ({ loadWaysIn: async () => {} }));
+
+afterEach(cleanup);
+
+function logIn(card: string | undefined, status: KeyStatus | null, state: Partial<KeyState>): void {
+  apply("READY", { ...ready(), user: { ...ann, dm_card: card } });
+  keyStoreOf(ann.id).write({ ...NO_KEYS, ...state });
+  setKeyStatus(status);
+}
+
+const buttons = () => [...document.querySelectorAll("button")].map((button) => button.textContent).filter(Boolean);
+
+test.each([
+  ["no key", undefined, null, {}, ["Cancel", "Set up"]],
+  ["a refused setup", undefined, "none", { pendingKey: "KEY" }, ["Cancel", "Set up"]],
+  ["an outage", "card", null, {}, []],
+  ["a locked key", "card", "locked", {}, ["Lost your key?"]],
+  ["a replaced key", "card", "outdated", { dmKey: "KEY" }, ["This wasn't me", "Lost your key?"]],
+  ["a restore", undefined, "unpublished", { dmKey: "KEY" }, ["Restore"]],
+  ["an unsaved key", "card", "ready", { dmKey: "KEY" }, ["Copy key", "Download"]],
+] as const)("the setup offers the next step after %s", (_, card, status, state, expected) => {
+  logIn(card, status, state);
+  const onDone = vi.fn();
+  render(() => <SetUpDialog onDone={onDone} onClose={() => {}} />);
+  expect(buttons()).toEqual(expected);
+  expect(onDone).not.toHaveBeenCalled();
+});
+
+test.each([false, true])("a passkey can hold a copy only of a saved key: %s", async (isSaved) => {
+  logIn("card", "ready", { dmKey: "KEY", isSaved });
+  render(() => <DmKey />);
+  await screen.findByText(/12345/);
+  expect(buttons().includes("Store in passkey “Laptop”")).toBe(isSaved);
+});
