@@ -27,8 +27,8 @@ function logIn(card: string | undefined, status: KeyStatus | null, state: Partia
 const buttons = () => [...document.querySelectorAll("button")].map((button) => button.textContent).filter(Boolean);
 
 test.each([
-  ["no key", undefined, null, {}, ["Cancel", "Set up"]],
-  ["a refused setup", undefined, "none", { pendingKey: "KEY" }, ["Cancel", "Set up"]],
+  ["no key", undefined, null, {}, ["Show password", "Cancel", "Set up"]],
+  ["a refused setup", undefined, "none", { pendingKey: "KEY" }, ["Show password", "Cancel", "Set up"]],
   ["an outage", "card", null, {}, []],
   ["a locked key", "card", "locked", {}, ["Lost your key?"]],
   ["a replaced key", "card", "outdated", { dmKey: "KEY" }, ["This wasn't me", "Lost your key?"]],

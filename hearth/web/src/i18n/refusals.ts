@@ -3,6 +3,7 @@ import { texts } from "./index.ts";
 
 export const refusals = texts("refusals", {
   silent: "Can't reach the server. Try again in a moment.",
+  keyNotStored: "This browser can't store your DM key. Allow this site to store data, and try again.",
   proxy: "The server's proxy didn't let the request through.",
   slowed: "You're being rate limited. Retrying in {time}.",
   status: "The request failed (status {status}).",

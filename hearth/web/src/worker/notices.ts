@@ -134,7 +134,7 @@ async function postReply(scope: Scope, person: Person, call: Call, about: Notifi
   // Somebody may have encrypted the conversation since a page was last open.
   if (!isEncrypted && path.startsWith("/channels/@me/")) isEncrypted = Boolean((await call<Channel>("GET", `/channels/${channel}`)).roster);
   if (!isEncrypted) return call("POST", `/channels/${channel}/messages`, body);
-  if (!scope.e2ee || !person.e2ee) throw new Error("This device has no DM key.");
+  if (!scope.e2ee || !person.e2ee) throw new Error("this device has no DM key");
   return scope.e2ee.reply(person.e2ee, call, channel, body);
 }
 

@@ -127,7 +127,7 @@ export class Account {
   /** Store the next version of a key file. The signature keeps a stolen token from overwriting it. */
   async saveFile(name: string, data: string, stored = this.stored): Promise<void> {
     const own = await this.ownKeys();
-    if (!own) throw new Error("This device has no DM key.");
+    if (!own) throw new Error("this device has no DM key");
     const version = (findFile(stored, own.card, name)?.version ?? 0) + 1;
     const proof = sign(own, KEY_FILE, null, { name, version, sha256: hashBytes(base64.decode(data)) });
     await this.call("PUT", `${PATH}/${name}`, { data, proof });

@@ -102,12 +102,12 @@ export class Conversation {
     return retryConflicts(async (isRetry) => {
       const last = isRetry ? undefined : this.#last;
       const state = settled(last && this.#stillHolds(last) ? last : await this.#refresh());
-      if (!(this.#channel in state.contacts.conversations)) throw new Error("The conversation has no valid roster.");
+      if (!(this.#channel in state.contacts.conversations)) throw new Error("the conversation has no valid roster");
       const roster = await this.#requireRoster(state);
       let { readers } = state;
       if (draft.roster && draft.roster !== roster) {
         const original = state.rosters.find(({ hash }) => hash === draft.roster);
-        if (!original) throw new Error("The message's roster is missing.");
+        if (!original) throw new Error("the message's roster is missing");
         readers = readers.filter(({ user }) => namesUser(original, user));
       }
       const ciphertext = await sealMessage(state.own, this.#channel, draft, draft.roster ?? roster, readers);

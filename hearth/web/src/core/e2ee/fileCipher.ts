@@ -34,6 +34,6 @@ export async function decryptBlob(ciphertext: Blob, key: FileKey): Promise<Blob>
   decrypter.addIdentity(key.identity);
   const [hashing, digest] = hasher();
   const plain = await new Response(await decrypter.decrypt(ciphertext.stream().pipeThrough(hashing))).blob();
-  if (digest() !== key.sha256) throw new Error("The hash doesn't match.");
+  if (digest() !== key.sha256) throw new Error("the hash doesn't match");
   return plain;
 }

@@ -113,7 +113,7 @@ export class Doubt extends Error {
   readonly questions: Question[];
 
   constructor(questions: Question[]) {
-    super(`Unsettled readers: ${questions.map(({ kind }) => kind).join(", ")}`);
+    super(`unsettled readers: ${questions.map(({ kind }) => kind).join(", ")}`);
     this.questions = questions;
   }
 }

@@ -4,6 +4,7 @@ import { createStore, reconcile } from "solid-js/store";
 import type { Id, Message } from "../../core/api/types.ts";
 import { dropMember, NO_KEYS } from "../../core/e2ee/contacts.ts";
 import type { KeyState, KeyStatus, KeyStore, Review } from "../../core/e2ee/types.ts";
+import { refusals } from "../../i18n/refusals.ts";
 import type { Reducers } from "../events.ts";
 import { channels } from "../guilds/channels.ts";
 import { keep, KEY_STATES, read, watchOtherTabs } from "../shell/kept.ts";
@@ -21,11 +22,11 @@ export function keyStoreOf(user: Id): KeyStore {
     read: () => read(KEY_STATES + user, NO_KEYS),
     write(state) {
       // Work that outlasts a logout must not bring the key back.
-      if (user !== myId()) throw new Error("The session has ended.");
+      if (user !== myId()) throw new Error("the session has ended");
       if (JSON.stringify(state) === JSON.stringify(this.read())) return;
       // Browsers evict ordinary storage, and this may be the only copy.
       if (state.dmKey !== this.read().dmKey) navigator.storage?.persist?.().catch(() => {});
-      if (!keep(KEY_STATES + user, state)) throw new Error("This browser can't store the DM key.");
+      if (!keep(KEY_STATES + user, state)) throw new Error(refusals.keyNotStored);
       setRevision((count) => count + 1);
     },
   };
