@@ -53,7 +53,7 @@ export async function reply(
   body: { message_reference: { message_id: Id } },
 ): Promise<unknown> {
   // A page trusts a new conversation's readers because it shows them. Here nobody would see them.
-  if (!(channel in own.keys.contacts.conversations)) throw new Error("No page has reviewed this conversation.");
+  if (!(channel in own.keys.contacts.conversations)) throw new Error("no page has reviewed this conversation");
   const path = `/channels/${channel}/messages`;
   classify({ method: "POST", path, body }, () => true);
   // Pages get this copy's changes through the account's contacts file.
@@ -61,7 +61,7 @@ export async function reply(
   const store = { read: () => state, write: (next: KeyState) => void (state = next) };
   const account = new Account({ user: own.user, store, call, now: Date.now });
   // Another device may have retired a card since a page was last open.
-  if ((await account.sync()) !== "ready") throw new Error("This device lacks the current DM key.");
+  if ((await account.sync()) !== "ready") throw new Error("this device lacks the current DM key");
   const target = await call<Message>("GET", `${path}/${body.message_reference.message_id}`).catch(() => null);
   const original = target && (await open(own, channel, target));
   const conversation = new Conversation({ account, channel, shown: () => null });
