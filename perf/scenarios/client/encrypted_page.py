@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import tempfile
+from functools import partial
 from pathlib import Path
 
 from playwright.async_api import Page, async_playwright
@@ -13,7 +14,7 @@ from perf.support.harness import format_spread, median
 from perf.support.registry import Result, Scale, scenario
 from tests.support.e2e.browser import CHROMIUM, CHROMIUM_ARGS
 from tests.support.e2e.e2ee import give_keys, open_conversation
-from tests.support.harness import Server
+from tests.support.harness import PASSWORD, Server
 
 PAGE = 50
 GOAL_MS = 150
@@ -41,7 +42,9 @@ def encrypted_page(scale: Scale) -> list[Result]:
 
 
 async def _measure(server: Server, rounds: int) -> list[Result]:
-    ann, bob, cem = await give_keys(server.create_user, "ann", "bob", "cem")
+    ann, bob, cem = await give_keys(
+        partial(server.create_user, password=PASSWORD), "ann", "bob", "cem"
+    )
     encrypted, plain = await open_conversation(ann, bob), await open_conversation(ann, cem)
     await ann.encrypt(encrypted)
     for number in range(PAGE):
