@@ -31,7 +31,6 @@ OPERATIONS_LEFT_OUT = {
         get_guild_scheduled_event count_guild_scheduled_event_users
         get_thread_member get_guild_soundboard_sound""",
     "The client uses it through a URL that the scanner can't resolve.": """
-        list_rosters create_roster
         download_harvest download_guild_export get_guild_widget_png download_calendar""",
     "The gateway is at the page's own origin.": "get_gateway",
     "Only other clients read this state.": """
@@ -189,7 +188,6 @@ FIELDS_LEFT_OUT = {
         "create_message update_message schedule_message update_scheduled_message": (
             "ciphertext roster"
         ),
-        "add_group_dm_user": "roster",
     },
     "Only DMs can be encrypted.": {"create_thread": "message.ciphertext message.roster"},
     "A post starts with text and files. A poll can follow.": {"create_thread": "message.poll"},
