@@ -174,6 +174,11 @@ test.each([0, 99])("plain text of type %i is marked once the conversation is enc
   expect(screen.queryByText("not encrypted")).not.toBeNull();
 });
 
+test("an invalid message shows none of its text", () => {
+  const { container } = show({ ...opened(), sealed: { status: "invalid" } });
+  expect(container.textContent).toBe("This message couldn't be verified.");
+});
+
 test("a run of locked messages has one place, and the next message shows its author", () => {
   const lines = [true, true, false, true].map((locked, at) => ({
     key: String(at),

@@ -39,6 +39,7 @@ import { Forwarded } from "./copies/Forwarded.tsx";
 import { isEncrypted, isPlain } from "../../store/e2ee/keys.ts";
 import { Flags, OpenRequest } from "../e2ee/Marks.tsx";
 import { systemSentence } from "./systemSentence.ts";
+import { sealed } from "../../i18n/sealed.ts";
 
 const SOURCE_MESSAGE_DELETED = 1 << 3;
 
@@ -101,7 +102,7 @@ export function MessageBody(props: Place & { elementId?: string }): JSX.Element 
           </button>
         );
       case "invalid":
-        return <p class={styles.blocked}>{props.message.content}</p>;
+        return <p class={styles.blocked}>{sealed.invalid}</p>;
       case "thinking":
         return <Thinking id={id} name={props.name} />;
       case "alert":
