@@ -5,6 +5,7 @@ import { Refusal } from "../../core/api/refusal.ts";
 import { KEYS_CHANGED } from "../../core/api/schema.ts";
 import type { Channel, Id, Message } from "../../core/api/types.ts";
 import { classify, type Sealing } from "../../core/e2ee/allowlist.ts";
+import { whenIdle } from "../../core/time/idle.ts";
 import { common } from "../../i18n/common.ts";
 import { isEncrypted, keyState } from "../../store/e2ee/keys.ts";
 import { apply } from "../../store/index.ts";
@@ -73,6 +74,14 @@ useFilter(async (method, path, options, send) => {
 void globalThis.window?.early?.page?.reply.then((page) => {
   if ((page as Message[] | null)?.some((message) => message.ciphertext)) startOpener();
 });
+
+/** Start the worker ahead of the first click, if this device has an encrypted conversation to read. */
+export async function prepareOpener(): Promise<void> {
+  const { identities, contacts } = keyState();
+  if (!identities.length || !Object.keys(contacts.conversations).length) return;
+  await whenIdle();
+  startOpener();
+}
 
 async function drain(channel: Id): Promise<void> {
   const queue = queues.get(channel) ?? [];

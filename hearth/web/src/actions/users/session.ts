@@ -24,7 +24,7 @@ import { duringRotation, forgetReplaced, isRotating, noteReplaced, rotationsSett
 import { ALERT_MARKS, noteOwnChange } from "../../store/users/securityAlerts.ts";
 import * as store from "../../store/users/session.ts";
 import { VOICE_DEVICE } from "../../store/voice/voiceDevice.ts";
-import { dropHeldEvents, openEvent } from "../e2ee/transport.ts";
+import { dropHeldEvents, openEvent, prepareOpener } from "../e2ee/transport.ts";
 import { flushMarks, reconcileMarks, resetMarks } from "../notifications/readMarks.ts";
 import { startRecounts } from "../notifications/recount.ts";
 import { flush } from "../messages/send.ts";
@@ -140,6 +140,7 @@ function start(token: string): void {
         reconcileMarks(name, d);
       }));
       if (name === "READY" || name === "RESUMED") flush();
+      if (name === "READY") void prepareOpener();
       // Sessions survive a restart, which may have changed the config file.
       if (resumed?.server) apply("SERVER_CONFIG_UPDATE", resumed.server.config);
       else if (resumed && mayHaveRestarted) afterCrowd(() => request("GET", "/users/@me/server-config")).then((config) => apply("SERVER_CONFIG_UPDATE", config), () => {});

@@ -27,10 +27,22 @@ function readBody({ id, at, roster, content, files, stickers, reply, revision, k
   return { id, at, roster, content, files, stickers, reply, revision, key };
 }
 
+/** Adding an identity derives its public key, which a page of messages needs only once. */
+const decrypters = new WeakMap<string[], Decrypter>();
+
+function decrypterOf(identities: string[]): Decrypter {
+  let decrypter = decrypters.get(identities);
+  if (!decrypter) {
+    decrypter = new Decrypter();
+    for (const identity of identities) decrypter.addIdentity(identity);
+    decrypters.set(identities, decrypter);
+  }
+  return decrypter;
+}
+
 /** Decrypt and verify a message that the server attributes to `user`. This needs nothing but the reader's identities. */
 export async function openMessage(ciphertext: string, channel: Id, user: Id, identities: string[]): Promise<Sealed> {
-  const decrypter = new Decrypter();
-  for (const identity of identities) decrypter.addIdentity(identity);
+  const decrypter = decrypterOf(identities);
   let signed: string;
   try {
     signed = await decrypter.decrypt(base64.decode(ciphertext), "text");
