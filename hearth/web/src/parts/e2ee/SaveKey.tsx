@@ -18,7 +18,7 @@ export function SaveKeyDialog(props: { onDone?: () => void; onClose: () => void 
   const [error, setError] = createSignal("");
   const download = () => {
     const file = new Blob([`${keyState().dmKey}\n`], { type: "text/plain" });
-    saveFile(file, `dm-key-${me().username}-${location.hostname}.txt`);
+    saveFile(file, `dm-key-${me().username}.txt`);
   };
   const check = async (typed: string) => {
     if (!(await confirmSaved(typed))) return setError(text.wrong);
