@@ -25,16 +25,17 @@ SHOWN = """async () => {
 }"""
 
 CAN_DECRYPT = """async () => {
-  const { active } = await navigator.serviceWorker.ready;
+  const worker = await navigator.serviceWorker.getRegistration("/");
   const person = await (await caches.match("/person"))?.json();
   const reviewed = Object.keys(person?.e2ee?.keys.contacts.conversations ?? {});
-  return active.scriptURL.endsWith("&e2ee") && reviewed.length > 0;
+  return reviewed.length > 0 && worker?.active?.scriptURL.endsWith("&e2ee");
 }"""
 
 # No program can click on a notification.
 REPLY = """async (reply) => {
   const [notification] = await registration.getNotifications();
-  const event = new NotificationEvent("notificationclick", { notification, action: "reply", reply });
+  const click = { notification, action: "reply", reply };
+  const event = new NotificationEvent("notificationclick", click);
   await new Promise((done) => dispatchEvent(Object.assign(event, { waitUntil: done })));
 }"""
 
@@ -60,7 +61,8 @@ async def test_a_page_shows_the_text_and_the_worker_encrypts_a_reply(
     await bob.send(channel, "It was ||the butler||", id="news")
     await _becomes(page, SHOWN, [["bob", "It was ▒▒▒"]])
 
-    await page.context.service_workers[-1].evaluate(REPLY, "I knew it")
+    async with asyncio.timeout(40):
+        await page.context.service_workers[-1].evaluate(REPLY, "I knew it")
     newest = (await bob.client.get(f"/channels/{channel}/messages")).body[0]
     signed = bob.read(newest)
     assert (signed["content"], signed["reply"]) == ("I knew it", f"{bob.keys.user}:news")
@@ -77,13 +79,13 @@ async def test_a_browser_without_a_key_downloads_no_cryptography(
     page = (await WebUser.open(browser, server, "ann", **ALLOWED)).page
     await page.evaluate(READY)
     assert await page.context.service_workers[0].evaluate("() => typeof e2ee") == "undefined"
-    files_with_age = """async () => {
+    with_age = """async () => {
       const name = (await caches.keys()).find((one) => one.startsWith("hearth.shell."));
       const files = await (await caches.open(name)).matchAll();
       const texts = await Promise.all(files.map((file) => file.text()));
-      return files.filter((_, at) => texts[at].includes("age-encryption.org")).map(({ url }) => url);
+      return texts.filter((text) => text.includes("age-encryption.org")).length;
     }"""
-    assert await page.evaluate(files_with_age) == []
+    assert await page.evaluate(with_age) == 0
 
 
 @pytest.mark.skipif(FIREFOX is None, reason="firefox-esr is not installed")

@@ -18,7 +18,7 @@ async def test_a_search_finds_messages_and_sends_no_word(
     page = (await ann.open(browser, server, channel)).page
     sent: list[str] = []
     page.context.on("request", lambda request: sent.append(f"{request.url} {request.post_data}"))
-    await expect(page.get_by_text("And some tea")).to_be_visible()
+    await expect(page.get_by_role("feed").get_by_text("And some tea")).to_be_visible()
 
     await page.keyboard.press("Control+f")
     field = page.get_by_role("search").get_by_role("combobox")

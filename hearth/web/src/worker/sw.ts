@@ -16,8 +16,8 @@ declare const E2EE_SCRIPT: string;
 
 // Only a browser with a DM key loads the cryptography. A worker can't import it later, so the page names it in the URL.
 if (E2EE_SCRIPT && location.search.endsWith("&e2ee")) {
-  const rules = { createScriptURL: () => E2EE_SCRIPT };
-  scope.importScripts((scope.trustedTypes?.createPolicy("hearth-url", rules) ?? rules).createScriptURL());
+  const rules = { createScriptURL: (url: string) => url };
+  scope.importScripts((scope.trustedTypes?.createPolicy("hearth-url", rules) ?? rules).createScriptURL(E2EE_SCRIPT));
 }
 
 /** Show notifications one after the other, so that an older one never replaces a newer one. */
