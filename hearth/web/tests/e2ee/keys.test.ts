@@ -318,3 +318,12 @@ test("a device that last saw the conversation plain sends once another has encry
   await laptop.account.sync();
   expect(await laptop.doubts(GROUP)).toEqual([]);
 });
+
+test("a device edits a message that another has sent under a newer roster", async () => {
+  const { world, ann, bob } = await couple();
+  await world.person(CAT);
+  await world.encrypt(GROUP, ann, bob);
+  await bob.in(GROUP).add(CAT);
+  const { roster } = await world.linked(ann).send(GROUP);
+  expect(await bob.reads(await ann.send(GROUP, { roster, revision: 1 }))).toBe(true);
+});

@@ -100,7 +100,8 @@ export class Conversation {
   /** Encrypt a message and `post` it, again if the readers have changed. An edit passes its original's `roster`. */
   send<T>(draft: Draft & { roster?: string }, post: (fields: SealedFields) => Promise<T>): Promise<T> {
     return retryConflicts(async (isRetry) => {
-      const last = isRetry ? undefined : this.#last;
+      // Another device may have sent the original under a roster that this one hasn't read.
+      const last = isRetry || draft.roster ? undefined : this.#last;
       const state = settled(last && this.#stillHolds(last) ? last : await this.#refresh());
       if (!(this.#channel in state.contacts.conversations)) throw new Error("the conversation has no valid roster");
       const roster = await this.#requireRoster(state);
