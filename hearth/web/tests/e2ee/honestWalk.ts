@@ -323,7 +323,8 @@ export class HonestWalk {
   async #answering(device: Device, channel: Id, act: () => Promise<unknown>): Promise<void> {
     for (let taps = 0; ; taps += 1) {
       try {
-        return void (await act());
+        await act();
+        return;
       } catch (error) {
         if (!(error instanceof Doubt)) throw error;
         this.#checkQuestions(channel, error.questions);

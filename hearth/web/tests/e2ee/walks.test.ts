@@ -1,5 +1,5 @@
 // Seeded walks. `HEARTH_SEEDS=0-999` runs others, as tests/integration/e2ee/test_walks.py does.
-import { onTestFailed, test, vi } from "vitest";
+import { test, vi } from "vitest";
 import { HonestWalk } from "./honestWalk.ts";
 import { HostileWalk } from "./hostileWalk.ts";
 import { seeds } from "./random.ts";
@@ -11,16 +11,17 @@ vi.mock(import("../../src/core/e2ee/envelope.ts"), async (real) => (await import
 /** A walk with real age files takes several times as long. */
 const AGE_INTERVAL = 20;
 
-test.for(seeds(8))("whoever keeps their key reads everything that was sent to it: seed %i", async (seed) => {
+async function run(walk: HonestWalk | HostileWalk, seed: number): Promise<void> {
   shortcuts.usesAge = seed % AGE_INTERVAL === 0;
-  const walk = new HonestWalk(seed);
-  onTestFailed(() => console.error(walk.log.join("\n")));
-  await walk.run();
-});
+  try {
+    await walk.run();
+  } catch (cause) {
+    throw new Error(`The walk failed after these steps:\n${walk.log.join("\n")}`, { cause });
+  }
+}
 
-test.for(seeds(5))("a lying server gains no message: seed %i", async (seed) => {
-  shortcuts.usesAge = seed % AGE_INTERVAL === 0;
-  const walk = new HostileWalk(seed);
-  onTestFailed(() => console.error(walk.log.join("\n")));
-  await walk.run();
-});
+test.for(seeds(8))("whoever keeps their key reads everything that was sent to it: seed %i", (seed) =>
+  run(new HonestWalk(seed), seed),
+);
+
+test.for(seeds(5))("a lying server gains no message: seed %i", (seed) => run(new HostileWalk(seed), seed));
