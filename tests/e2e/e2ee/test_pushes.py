@@ -6,9 +6,9 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from playwright.async_api import Browser, Page
+from playwright.async_api import Browser, Page, expect
 
-from tests.support.e2e.browser import WITHOUT_PUSH, WebUser, navigate
+from tests.support.e2e.browser import WITHOUT_PUSH, WebUser
 from tests.support.e2e.e2ee import encrypted_dm
 from tests.support.e2e.firefox import FIREFOX, Firefox, log_in
 from tests.support.e2e.offline import READY
@@ -41,7 +41,7 @@ REPLY = """async (reply) => {
 
 
 async def _becomes(page: Page, script: str, expected: object) -> None:
-    for _ in range(120):
+    for _ in range(60):
         if await page.evaluate(script) == expected:
             return
         await asyncio.sleep(0.5)
@@ -57,7 +57,8 @@ async def test_a_page_shows_the_text_and_the_worker_encrypts_a_reply(
     page = user.page
     await user.say("Any news?")
     await _becomes(page, CAN_DECRYPT, True)
-    await navigate(page, "/friends")
+    await user.go("Den")
+    await expect(page.get_by_role("feed", name="Messages in bob")).to_be_hidden()
     await bob.send(channel, "It was ||the butler||", id="news")
     await _becomes(page, SHOWN, [["bob", "It was ▒▒▒"]])
 
