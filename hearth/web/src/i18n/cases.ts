@@ -54,7 +54,7 @@ export const cases = texts("cases", {
     by: "Reported by {name} {time}",
     context: "At the time of the report",
     files: "Attached: {names}",
-    verified: "Encrypted message. Its author's signature is valid. The rest of the conversation stays private.",
+    verified: "Encrypted message. Its author's signature is valid. The report discloses no other messages.",
     unverified: "Encrypted message, unverified. Nothing proves that its author wrote this text.",
     answer: "Response to the reporter (optional)",
     actioned: "Mark as resolved",

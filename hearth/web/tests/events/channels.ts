@@ -42,7 +42,7 @@ export const channelRows: Table = {
       keeps({ id: GUILD, unavailable: true }, ids);
       sets({ id: GUILD }, ids, [GROUP, OTHER_TEXT]);
     },
-    CHANNEL_CREATE: ({ sets }) => sets({ id: NEW, type: 1, recipients: [cat] }, () => channels[NEW], { id: NEW, type: 1, recipient_ids: [cat.id] }),
+    CHANNEL_CREATE: ({ sets }) => sets({ id: NEW, type: 1, guild_id: GUILD, recipients: [cat] }, () => channels[NEW], { id: NEW, type: 1, recipient_ids: [cat.id] }),
     CHANNEL_UPDATE({ sets }) {
       const read = () => [channels[TEXT]?.name, channels[TEXT]?.link_previews, channels[TEXT]?.last_message_id];
       sets(channel(TEXT, { name: "news", link_previews: false, last_message_id: M2 }), read, ["news", false, M2]);

@@ -2,6 +2,8 @@
 import { expect, onTestFinished, vi } from "vitest";
 import "../../src/actions/users/strangers.ts";
 import { prepare } from "../../src/actions/shell/offline.ts";
+import { beginConversation, isMember, NO_CONTACTS, NO_KEYS } from "../../src/core/e2ee/contacts.ts";
+import { eraseKeys, keyState, keyStoreOf, keySyncCause } from "../../src/store/e2ee/keys.ts";
 import * as offlineCopy from "../../src/store/shell/known.ts";
 import { listen } from "../../src/store/index.ts";
 import { game } from "../../src/store/users/game.ts";
@@ -99,7 +101,20 @@ export const userRows: Table = {
       await vi.waitFor(() => expect(status()).toBe("idle"));
     },
   },
+  "store/e2ee/keys.ts": {
+    DM_KEYS_UPDATE({ invalidates }) {
+      receive("DM_KEYS_UPDATE", { card: "hash" });
+      invalidates({ card: "hash" }, keySyncCause);
+    },
+    CHANNEL_RECIPIENT_REMOVE({ sets }) {
+      const contacts = beginConversation(NO_CONTACTS, GROUP, "0", [{ user: bob.id, key: "", recipient: "" }], []);
+      keyStoreOf(ann.id).write({ ...NO_KEYS, contacts });
+      onTestFinished(() => eraseKeys(ann.id));
+      sets({ channel_id: GROUP, user: bob }, () => isMember(keyState().contacts, GROUP, bob.id), false);
+    },
+  },
   "store/users/session.ts": {
+    DM_KEYS_UPDATE: ({ sets }) => sets({ card: "hash" }, () => session.me?.dm_card, "hash"),
     READY({ sets }) {
       const payload = ready({ user: cat, session_id: "second", auth_session_id_hash: "hash" });
       sets(payload, () => [session.phase, session.me, session.sessionId, session.authSessionHash], ["in", cat, "second", "hash"]);

@@ -38,6 +38,8 @@ function shown(d: Told, guildId?: Id): Channel {
   const { recipients, ...rest } = d;
   const channel: Channel = guildId ? { ...rest, guild_id: guildId } : rest;
   if (recipients) channel.recipient_ids = sortRecipients(recipients.map((user) => user.id));
+  // A community would make the composer look up the names in an encrypted draft.
+  if (isPrivate(channel)) delete channel.guild_id;
   return channel;
 }
 
