@@ -349,6 +349,8 @@ export class HonestWalk {
     const unchecked = this.#sent.slice(this.#checkedCount);
     this.#checkedCount = this.#sent.length;
     for (const { device, reads } of this.#holders) {
+      // A page syncs after each attempt to publish a key.
+      if (device.state.pendingKey) await device.account.sync();
       const identities = await Promise.all(this.#papers.filter(({ recipient }) => reads.has(recipient)).map(identityOf));
       expect(device.state.identities).toEqual(expect.arrayContaining(identities));
       for (const { message, readers } of unchecked) {

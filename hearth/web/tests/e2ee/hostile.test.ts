@@ -361,13 +361,14 @@ describe("a downgrade", () => {
     await expectSafe(ann, ["added", MAL]);
   });
 
-  test("to rosters that are invalid, or from another conversation, gives a new member nobody to write to", async () => {
-    const { world, ann, liar } = await group();
+  test("to rosters that are invalid, or from another conversation, makes a new member sign one of the readers that their page shows", async () => {
+    const { world, ann, liar, expectSafe } = await group();
     const dan = await world.person(DAN);
     await world.encrypt(DM, ann, dan);
     liar.takeOver().list((await dan.keys()).card);
     liar.listing.rosters = ["junk", ...world.server.channel(DM).rosters];
-    await expect(dan.send(GROUP)).rejects.toThrow("no valid roster");
+    await expectSafe(dan);
+    expect(liar.rosters.map((roster) => fieldsOf(roster).members.map(({ user }) => user))).toEqual([[ANN, BOB, CAT, DAN]]);
   });
 
   test("to an invalid last roster is repaired by a new one", async () => {

@@ -3,6 +3,7 @@ import { expect, test, vi } from "vitest";
 import { Refusal } from "../../src/core/api/refusal.ts";
 import { generateDmKey } from "../../src/core/e2ee/dmKey.ts";
 import { openMessage } from "../../src/core/e2ee/envelope.ts";
+import { sign } from "../../src/core/e2ee/signed.ts";
 import { fieldsOf } from "./server.ts";
 import { ANN, BOB, CAT, copy, DAN, Device, DM, EVE, GROUP, HONEST, World } from "./world.ts";
 
@@ -326,4 +327,49 @@ test("a device edits a message that another has sent under a newer roster", asyn
   await bob.in(GROUP).add(CAT);
   const { roster } = await world.linked(ann).send(GROUP);
   expect(await bob.reads(await ann.send(GROUP, { roster, revision: 1 }))).toBe(true);
+});
+
+test("a first roster that only the server accepts doesn't stop the other members", async () => {
+  const { world, ann, bob } = await couple();
+  const cat = await world.person(CAT);
+  world.server.channel(GROUP).members = [ANN, BOB, CAT];
+  const members = [ANN, BOB, CAT].map((user) => world.server.cardOf(user));
+  const fields = { previous: null, members, added: [], start: "100", padding: Array.from({ length: 100 }, () => []) };
+  await cat.account.call("POST", `/channels/${GROUP}/rosters`, {
+    roster: sign(await cat.keys(), "hearth.roster.1", GROUP, fields),
+  });
+  expect((await ann.in(GROUP).review()).rosters).toEqual([]);
+  expect(await bob.reads(await ann.send(GROUP))).toBe(true);
+  expect(await ann.reads(await bob.send(GROUP))).toBe(true);
+});
+
+test.for([false, true])("a replaced key opens nothing that is sent to the new one (after a failure: %s)", async (fails) => {
+  const { world, ann, bob } = await couple();
+  const { dmKey: stolen } = ann.state;
+  world.network = async (request, serve) => {
+    if (request.method !== "POST") return serve();
+    world.network = HONEST;
+    // Another tab syncs, or the page does after the failure.
+    await ann.account.sync();
+    if (fails) throw new Refusal(400, 0, "Wrong password");
+    return serve();
+  };
+  await ann.createKey().catch(() => ann.createKey());
+  const message = await sendAfterTap(bob, DM);
+  const thief = await world.typed(ANN, stolen);
+  expect([await ann.reads(message), await thief.reads(message)]).toEqual([true, false]);
+});
+
+test("a transfer doesn't lose a key whose publication got no response", async () => {
+  const { world, ann, bob } = await couple();
+  world.network = (request, serve) => {
+    const response = serve();
+    if (request.method === "POST") throw new Refusal(0, 0, "No response");
+    return response;
+  };
+  await expect(ann.createKey()).rejects.toThrow("No response");
+  world.network = HONEST;
+  const message = await sendAfterTap(bob, DM);
+  ann.account.merge((await world.person(ANN)).state);
+  expect(await ann.reads(message)).toBe(true);
 });

@@ -2,7 +2,7 @@
 import { base64 } from "@scure/base";
 import type { Id } from "../api/types.ts";
 import { acceptCard, includesContacts, isSameCard, judgeCard, mergeContacts, NO_CONTACTS, union } from "./contacts.ts";
-import { cardHash, deriveKeys, generateDmKey, type OwnKeys, parseDmKey } from "./dmKey.ts";
+import { cardHash, deriveIdentity, deriveKeys, generateDmKey, type OwnKeys, parseDmKey } from "./dmKey.ts";
 import { lockText, unlockText } from "./envelope.ts";
 import { hashBytes, sign } from "./signed.ts";
 import { type Call, type Card, type Contacts, type KeyState, type KeyStatus, type KeyStore, retryConflicts } from "./types.ts";
@@ -91,7 +91,7 @@ export class Account {
     const pendingKey = this.store.read().pendingKey ?? generateDmKey();
     this.#update({ pendingKey });
     const keys = await deriveKeys(this.user, pendingKey);
-    this.remember({ identities: [keys.identity] });
+    // The identity isn't remembered yet, or a sync would put it in the old key's keyring, which a thief may open.
     await this.#publish(keys, replaces, password);
     await this.#adopt(keys, this.stored);
   }
@@ -119,9 +119,11 @@ export class Account {
   /** Take the state of another device. This makes no request, because the transfer can't be repeated. */
   merge(other: KeyState): void {
     this.remember(other);
-    const { dmKey } = this.store.read();
-    if (!dmKey) this.#update({ dmKey: other.dmKey, isSaved: other.isSaved });
-    else if (other.dmKey && other.dmKey !== dmKey) this.#update({ pendingKey: other.dmKey });
+    const { dmKey, pendingKey } = this.store.read();
+    if (!dmKey) return this.#update({ dmKey: other.dmKey, isSaved: other.isSaved });
+    if (!other.dmKey || other.dmKey === dmKey) return;
+    if (pendingKey) this.remember({ identities: [deriveIdentity(this.user, pendingKey)] });
+    this.#update({ pendingKey: other.dmKey });
   }
 
   /** Store the next version of a key file. The signature keeps a stolen token from overwriting it. */
@@ -146,9 +148,9 @@ export class Account {
     this.#update({ contacts: acceptCard(this.store.read().contacts, card, this.now()) });
   }
 
-  async #publish({ dmKey, card }: OwnKeys, previous: string | null, password: string): Promise<void> {
+  async #publish({ dmKey, card, identity }: OwnKeys, previous: string | null, password: string): Promise<void> {
     const state = this.store.read();
-    const keyring = await lockText(keyringText(state.identities), dmKey);
+    const keyring = await lockText(keyringText(union(state.identities, [identity])), dmKey);
     const contacts = await lockText(JSON.stringify(acceptCard(state.contacts, card, this.now())), dmKey);
     const body = { key: card.key, recipient: card.recipient, previous, keyring, contacts, password };
     this.stored = await this.call<StoredKeys>("POST", PATH, body);

@@ -98,12 +98,13 @@ export class Conversation {
   }
 
   /** Encrypt a message and `post` it, again if the readers have changed. An edit passes its original's `roster`. */
-  send<T>(draft: Draft & { roster?: string }, post: (fields: SealedFields) => Promise<T>): Promise<T> {
+  async send<T>(draft: Draft & { roster?: string }, post: (fields: SealedFields) => Promise<T>): Promise<T> {
+    // A member can start with a roster that the server accepts and browsers don't. That must not stop the others for good.
+    if (!(this.#channel in this.#account.store.read().contacts.conversations)) await this.start();
     return retryConflicts(async (isRetry) => {
       // Another device may have sent the original under a roster that this one hasn't read.
       const last = isRetry || draft.roster ? undefined : this.#last;
       const state = settled(last && this.#stillHolds(last) ? last : await this.#refresh());
-      if (!(this.#channel in state.contacts.conversations)) throw new Error("the conversation has no valid roster");
       const roster = await this.#requireRoster(state);
       let { readers } = state;
       if (draft.roster && draft.roster !== roster) {

@@ -38,10 +38,16 @@ export function parseDmKey(typed: string): string | null {
   return dmKey.replaceAll("-", "") === plain ? dmKey : null;
 }
 
+const derive = (user: Id, dmKey: string, label: string) =>
+  hkdf(sha256, utf8ToBytes(dmKey), utf8ToBytes(user), utf8ToBytes(label), 32);
+
+export function deriveIdentity(user: Id, dmKey: string): string {
+  return bech32.encodeFromBytes("age-secret-key-", derive(user, dmKey, "hearth.age.1")).toUpperCase();
+}
+
 export async function deriveKeys(user: Id, dmKey: string): Promise<OwnKeys> {
-  const derive = (label: string) => hkdf(sha256, utf8ToBytes(dmKey), utf8ToBytes(user), utf8ToBytes(label), 32);
-  const seed = derive("hearth.sign.1");
-  const identity = bech32.encodeFromBytes("age-secret-key-", derive("hearth.age.1")).toUpperCase();
+  const seed = derive(user, dmKey, "hearth.sign.1");
+  const identity = deriveIdentity(user, dmKey);
   const key = base64.encode(ed25519.getPublicKey(seed));
   const recipient = await identityToRecipient(identity);
   return { dmKey, seed, identity, card: { user, key, recipient } };
