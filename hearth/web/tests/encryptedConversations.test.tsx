@@ -7,7 +7,7 @@ import { report } from "../src/actions/moderation/cases.ts";
 import { removeFromGroup } from "../src/actions/users/social.ts";
 import { sentMs } from "../src/core/api/snowflake.ts";
 import { ChannelType, type Message } from "../src/core/api/types.ts";
-import { acceptCard, beginConversation, isMember, NO_KEYS } from "../src/core/e2ee/contacts.ts";
+import { acceptCard, beginConversation, dropMember, isMember, NO_KEYS } from "../src/core/e2ee/contacts.ts";
 import { type Card, Doubt, type Question, type Review } from "../src/core/e2ee/types.ts";
 import EncryptionDialog from "../src/parts/e2ee/EncryptionDialog.tsx";
 import { EncryptionHint } from "../src/parts/e2ee/EncryptionHint.tsx";
@@ -17,7 +17,7 @@ import { actionsOf } from "../src/parts/messages/messageMenu.ts";
 import { Places } from "../src/parts/messages/share/Places.tsx";
 import { placeLines } from "../src/parts/messages/timeline/rows.ts";
 import { headerCommands } from "../src/parts/shell/headerCommands.ts";
-import { hasQuestions, lockReason } from "../src/store/e2ee/conversations.ts";
+import { doubtAbout, hasQuestions, lockReason } from "../src/store/e2ee/conversations.ts";
 import { keyState, keyStoreOf, noteReview, setKeyStatus } from "../src/store/e2ee/keys.ts";
 import { chooseSpeaker, speechIn } from "../src/store/messages/characters.ts";
 import { draft, draftOf, outgoingIn } from "../src/store/messages/outbox.ts";
@@ -163,8 +163,28 @@ test.each([
 test("a backdated message can't use a retired key", async () => {
   encrypt();
   keyStoreOf(ann.id).write({ ...keyState(), contacts: acceptCard(keyState().contacts, NEW_BOB, sentMs(opened()) - 1) });
-  show(opened({ at: sentMs(opened()) - 2 }));
+  const at = sentMs(opened()) - 2;
+  show(opened({ at }, { timestamp: new Date(at).toISOString() }));
   expect(await screen.findByText(/replaced key/)).not.toBeNull();
+});
+
+test.each([
+  { type: ChannelType.GROUP_DM, wasMember: false, doubt: "unaccepted" },
+  { type: ChannelType.GROUP_DM, wasMember: true, doubt: null },
+  { type: ChannelType.DM, wasMember: true, doubt: "unaccepted" },
+])("an outsider's accepted key in a conversation of type $type (former member: $wasMember)", ({ type, wasMember, doubt }) => {
+  const CAT = cardOf(cat.id);
+  receive("CHANNEL_CREATE", { id: NEW, type, recipients: [bob] });
+  const begun = beginConversation(
+    acceptCard(keyState().contacts, CAT, 0),
+    NEW,
+    "0",
+    wasMember ? [ANN, BOB, CAT] : [ANN, BOB],
+    [],
+  );
+  keyStoreOf(ann.id).write({ ...keyState(), contacts: dropMember(begun, NEW, cat.id) });
+  noteReview(NEW, SETTLED);
+  expect(doubtAbout(opened({ key: CAT.key }, { channel_id: NEW, author: cat }))).toBe(doubt);
 });
 
 test.each([0, 99])("plain text of type %i is marked once the conversation is encrypted", (type) => {

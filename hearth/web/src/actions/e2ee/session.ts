@@ -5,7 +5,7 @@ import { Account } from "../../core/e2ee/account.ts";
 import { Conversation } from "../../core/e2ee/conversation.ts";
 import { unlockTransfer } from "../../core/e2ee/transfer.ts";
 import type { Call, KeyStatus, Review } from "../../core/e2ee/types.ts";
-import { serverNow } from "../../core/time/serverClock.ts";
+import { deviceNow, serverNow } from "../../core/time/serverClock.ts";
 import { KEY_TRANSFER, keyStoreOf, type KeyTransfer, noteReview, setKeyStatus } from "../../store/e2ee/keys.ts";
 import { channels } from "../../store/guilds/channels.ts";
 import { keep, read } from "../../store/shell/kept.ts";
@@ -14,13 +14,18 @@ import { myId } from "../../store/users/session.ts";
 /** Each write names the state that it replaces, so a late or repeated one changes nothing. */
 const call: Call = (method, path, body) => request(method, path, { body, isRepeatable: true });
 
+const MAX_CLOCK_LEAD_MS = 24 * 3_600_000;
+
+/** A retired key signs until this time, so the server must not move it far ahead. */
+const now = () => Math.min(serverNow(), deviceNow() + MAX_CLOCK_LEAD_MS);
+
 let account: Account | undefined;
 const conversations = new Map<Id, Conversation>();
 
 export function myAccount(): Account {
   const user = myId();
   if (account?.user !== user) {
-    account = new Account({ user, store: keyStoreOf(user), call, now: serverNow });
+    account = new Account({ user, store: keyStoreOf(user), call, now });
     conversations.clear();
   }
   return account;

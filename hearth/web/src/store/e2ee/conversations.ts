@@ -1,7 +1,7 @@
 // Facts about encrypted conversations that the page shows. No cryptography loads with this file.
-import { sentMs } from "../../core/api/snowflake.ts";
+import { createdMs, sentMs } from "../../core/api/snowflake.ts";
 import { type Channel, ChannelType, type Id, type Message } from "../../core/api/types.ts";
-import { isSameCard, judgeSigner } from "../../core/e2ee/contacts.ts";
+import { isMember, isSameCard, judgeSigner } from "../../core/e2ee/contacts.ts";
 import type { Card } from "../../core/e2ee/types.ts";
 import { channels, isPrivate } from "../guilds/channels.ts";
 import { serverConfig } from "../shell/serverConfig.ts";
@@ -28,12 +28,20 @@ export const hasCurrentKey = (): boolean => Boolean(keyState().dmKey) && (keySta
 
 export const hasQuestions = (channelId: Id): boolean => isEncrypted(channelId) && Boolean(reviews[channelId]?.questions.length);
 
+/** Return whether somebody is or was a member. The server names people, so any other author could pass for one. */
+function hasBelonged(channelId: Id, user: Id): boolean {
+  const { contacts } = keyState();
+  if (user === myId() || isMember(contacts, channelId, user)) return true;
+  return channels[channelId]?.type === ChannelType.GROUP_DM && Boolean(contacts.conversations[channelId]?.members[user]);
+}
+
 /** Return why an opened message may not be its author's, or may have had other readers. */
 export function doubtAbout(message: Message): "unaccepted" | "retired" | "roster" | null {
   if (message.sealed?.status !== "open") return null;
+  if (!hasBelonged(message.channel_id, message.author.id)) return "unaccepted";
   const { key, at, roster } = message.sealed.body;
-  // A thief of a retired key chooses the signed time, so the server's counts too.
-  const latestMs = Math.max(at, sentMs(message), Date.parse(message.edited_timestamp ?? "") || 0);
+  // A thief of a retired key chooses the signed time, so the server's counts too, and the ID, which orders the timeline.
+  const latestMs = Math.max(at, sentMs(message), createdMs(message.id), Date.parse(message.edited_timestamp ?? "") || 0);
   const doubt = judgeSigner(keyState().contacts, message.author.id, key, latestMs);
   return doubt ?? (reviews[message.channel_id]?.rosters.some(({ hash }) => hash === roster) ? null : "roster");
 }
