@@ -1,19 +1,24 @@
 // @vitest-environment happy-dom
 // The screens of the DM key offer only what its state allows.
-import { cleanup, render, screen } from "@solidjs/testing-library";
+import { cleanup, fireEvent, render, screen } from "@solidjs/testing-library";
 import { afterEach, expect, test, vi } from "vitest";
 import { NO_KEYS } from "../src/core/e2ee/contacts.ts";
 import type { KeyState, KeyStatus } from "../src/core/e2ee/types.ts";
 import { SetUpDialog } from "../src/parts/e2ee/SetUp.tsx";
+import { keyDialog } from "../src/parts/e2ee/keyDialog.ts";
+import { securing } from "../src/parts/users/securing.ts";
 import { keyStoreOf, setKeyStatus } from "../src/store/e2ee/keys.ts";
 import { apply } from "../src/store/index.ts";
 import { DmKey } from "../src/views/users/DmKey.tsx";
+import { SecureAccount } from "../src/views/users/security/SecureAccount.tsx";
 import { ann, ready } from "./support/session.ts";
 
 vi.mock("../src/actions/e2ee/ownKey.ts", () => ({
   listPasskeyCopies: async () => [{ passkey: { name: "Laptop" } }],
   ownSafetyCode: async () => "12345",
+  replaceAnyKey: () => Promise.reject(new Error("offline")),
 }));
+vi.mock("../src/actions/users/security.ts", () => ({ secureAccount: async () => ({}) }));
 vi.mock("../src/actions/users/signIn.ts", () => ({ loadWaysIn: async () => {} }));
 
 afterEach(cleanup);
@@ -48,3 +53,20 @@ test.each([false, true])("a passkey can hold a copy only of a saved key: %s", as
   await screen.findByText(/12345/);
   expect(buttons().includes("Store in passkey “Laptop”")).toBe(isSaved);
 });
+
+test.each([
+  ["ready", "KEY", false, "replace"],
+  ["locked", null, true, "startOver"],
+] as const)(
+  "Secure my account says whether messages stay locked, also after a failure: %s",
+  async (status, dmKey, warns, next) => {
+    logIn("card", status, { dmKey });
+    securing.set("open");
+    render(() => <SecureAccount />);
+    expect(screen.queryByText(/stay locked unless/) !== null).toBe(warns);
+    fireEvent.input(screen.getByLabelText("Current password"), { target: { value: "old password" } });
+    fireEvent.input(screen.getByLabelText("New password"), { target: { value: "new password" } });
+    fireEvent.submit(screen.getByLabelText("New password").closest("form") as HTMLFormElement);
+    await vi.waitFor(() => expect(keyDialog()).toBe(next));
+  },
+);

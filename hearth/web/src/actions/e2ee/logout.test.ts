@@ -4,6 +4,7 @@ import { beforeEach, expect, test, vi } from "vitest";
 import { ann, bob, ready } from "../../../tests/support/session.ts";
 import { NO_KEYS } from "../../core/e2ee/contacts.ts";
 import { lockTransfer } from "../../core/e2ee/transfer.ts";
+import { resyncClock, sampleClock, serverNow } from "../../core/time/serverClock.ts";
 import { askToLogOut } from "../../parts/users/askToLogOut.ts";
 import { dropQuestion, question } from "../../parts/shell/dialogs.ts";
 import { hasKeys, KEY_TRANSFER, keyState, keyStatus, keyStoreOf, keySyncCause, setKeyStatus } from "../../store/e2ee/keys.ts";
@@ -12,7 +13,7 @@ import { keep, KEY_STATES, read } from "../../store/shell/kept.ts";
 import { session } from "../../store/users/session.ts";
 import { deleteAccount, disableAccount } from "../users/ownData.ts";
 import { enter, logOut, lost } from "../users/session.ts";
-import { syncKeys } from "./session.ts";
+import { myAccount, syncKeys } from "./session.ts";
 
 vi.mock("../../gateway/socket.ts", () => ({
   Connection: class {
@@ -61,6 +62,12 @@ test("a logout asks first only if the key isn't saved", async () => {
   keyStoreOf(ann.id).write(annsKeys);
   askToLogOut();
   expect(session.phase).toBe("out");
+});
+
+test.each(["outdated", "unpublished"] as const)("a logout asks about a saved key that is %s", (status) => {
+  setKeyStatus(status);
+  askToLogOut();
+  expect([session.phase, question()?.title]).toEqual(["in", "Save your DM key before you log out"]);
 });
 
 test.each([
@@ -135,4 +142,12 @@ test("a slow sync doesn't replace the status of a later one", async () => {
   await syncKeys();
   slow.resolve({ cards: [], files: [] });
   expect([await first, keyStatus()]).toEqual(["none", "locked"]);
+});
+
+test("the server's clock can't put off the retirement of a key", () => {
+  const dayMs = 86_400_000;
+  resyncClock();
+  sampleClock(Date.now() + 365 * dayMs, 0);
+  expect(serverNow()).toBeGreaterThan(Date.now() + 300 * dayMs);
+  expect(myAccount().now()).toBeLessThanOrEqual(Date.now() + dayMs);
 });

@@ -5,7 +5,7 @@ import { logOut } from "../../actions/users/session.ts";
 import { userIdOf } from "../../core/users/tokens.ts";
 import { dmKeys } from "../../i18n/dmKeys.ts";
 import { settings } from "../../i18n/settings.ts";
-import { keyStoreOf } from "../../store/e2ee/keys.ts";
+import { keyStatus, keyStoreOf } from "../../store/e2ee/keys.ts";
 import { outbox } from "../../store/messages/outbox.ts";
 import { readAll } from "../../store/shell/kept.ts";
 import { myId, token } from "../../store/users/session.ts";
@@ -29,7 +29,9 @@ function logOutOrAsk(): void {
   const hasUnsent = outbox.length > 0 || stored.length > 0 || hasStoredEdits();
   // The page may not have connected yet.
   const { dmKey, isSaved } = keyStoreOf(userIdOf(token()) ?? myId()).read();
-  const unsavedKey = isSaved ? null : dmKey;
+  // The account's keyring may lack this key, and a newer one may have taken its place in a password manager.
+  const isLeftBehind = keyStatus() === "outdated" || keyStatus() === "unpublished";
+  const unsavedKey = isSaved && !isLeftBehind ? null : dmKey;
   const losses: { title: string; text: string }[] = [];
   if (unsavedKey) losses.push(dmKeys.logOut);
   if (hasUnsent) losses.push(settings.unsent);

@@ -9,6 +9,7 @@ import { settings } from "../../../i18n/settings.ts";
 import { type KeyDialogKind, openKeyDialog } from "../../../parts/e2ee/keyDialog.ts";
 import { createProof, ProofField } from "../../../parts/users/Proof.tsx";
 import { REVIEW_PATH, securing } from "../../../parts/users/securing.ts";
+import { hasCurrentKey } from "../../../store/e2ee/conversations.ts";
 import { hasKeys } from "../../../store/e2ee/keys.ts";
 import { setSecured } from "../../../store/users/secured.ts";
 import { me } from "../../../store/users/session.ts";
@@ -45,7 +46,8 @@ export function SecureAccount(): JSX.Element {
 /** Return the dialog that follows. After a failure, the old key still works, so that dialog offers another attempt. */
 async function replaceDmKey(): Promise<KeyDialogKind> {
   const isReplaced = await attempt(() => replaceAnyKey(givenProof()));
-  return isReplaced ? "save" : "replace";
+  if (isReplaced) return "save";
+  return hasCurrentKey() ? "replace" : "startOver";
 }
 
 function SecureDialog(): JSX.Element {
@@ -101,6 +103,9 @@ function SecureDialog(): JSX.Element {
         <li>{words.recent}</li>
         <li>{words.recentLinks}</li>
       </ul>
+      <Show when={hasKeys() && !hasCurrentKey()}>
+        <p>{dmKeys.startOver.intro}</p>
+      </Show>
       <p class="soft">{words.next}</p>
       {/* Password managers need the username beside the password. */}
       <input class="unseen" type="text" autocomplete="username" value={me().username} readonly tabindex="-1" aria-hidden="true" />
