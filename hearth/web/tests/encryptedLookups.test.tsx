@@ -10,6 +10,7 @@ import { type Node, parse } from "../src/core/messages/markup/markdown.ts";
 import { LastLine } from "../src/parts/home/LastLine.tsx";
 import { MessageBody } from "../src/parts/messages/MessageBody.tsx";
 import { Markdown, MessagePreview } from "../src/parts/messages/markup/Markdown.tsx";
+import { QuoteDialog } from "../src/parts/messages/quotes/QuoteDialog.tsx";
 import { createServerSearch } from "../src/parts/shell/keyboard/serverSearch.ts";
 import { MessageCard } from "../src/parts/shell/Panel.tsx";
 import { draft } from "../src/store/messages/outbox.ts";
@@ -73,7 +74,7 @@ const encrypt = () => receive("CHANNEL_UPDATE", { id: GROUP, type: 3, recipients
 /** Show something, and return all that it has asked for. */
 async function requestsOf(show: () => JSX.Element): Promise<unknown[]> {
   const command = vi.spyOn(sessionActions, "command");
-  const { container } = render(show);
+  const { baseElement: container } = render(show);
   for (let round = 0; round < 3; round += 1) {
     await vi.dynamicImportSettled();
     await vi.advanceTimersByTimeAsync(2000);
@@ -113,6 +114,7 @@ const PLACES: [string, (shown: Message) => JSX.Element][] = [
   ["the timeline", (shown) => <MessageBody id={M1} message={shown} channel={storedChannel(GROUP)} name="bob" />],
   ["pins and search results", (shown) => <MessageCard message={shown} />],
   ["replies, the inbox and saved messages", (shown) => <MessagePreview message={shown} />],
+  ["the dialog for a quote", (shown) => <QuoteDialog message={shown} onClose={() => {}} />],
 ];
 
 test.each(PLACES)("in %s, only a plain message is looked up", async (_, show) => {

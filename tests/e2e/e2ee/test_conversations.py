@@ -112,7 +112,7 @@ async def test_a_changed_key_holds_the_draft_and_the_old_key_reopens_the_history
     await eye.look(bob.page, "started over")
 
     await ann.expect_messages(["one", "two", "three", "new phone"])
-    flag = ann.page.get_by_text("a key that you haven't accepted")
+    flag = ann.page.get_by_role("feed").get_by_text("a key that you haven't accepted")
     await expect(flag).to_be_visible()
     await ann.page.locator("[data-composer]").fill("is that you?")
     await expect(ann.page.get_by_text("has a new DM key")).to_be_visible()

@@ -8,6 +8,7 @@ import workerUrl from "./open.worker.ts?worker&url";
 
 /** A download can hang on a dead connection. */
 const TIMEOUT_MS = 20_000;
+const RETRY_MS = 2000;
 
 export interface Envelope {
   ciphertext: string;
@@ -61,4 +62,15 @@ export async function openEnvelopes(envelopes: Envelope[], identities: string[])
   waiting.delete(number);
   if (!results) throw new Refusal(0, 0, common.loadFailed);
   return results;
+}
+
+/** Open messages, however many attempts the worker or a download needs. */
+export async function retryOpening(open: () => Promise<void>, isWanted: () => boolean): Promise<void> {
+  while (isWanted()) {
+    try {
+      return await open();
+    } catch {
+      await new Promise((done) => setTimeout(done, RETRY_MS));
+    }
+  }
 }

@@ -8,18 +8,11 @@ import type { Sealed } from "../../core/e2ee/types.ts";
 import { isEncrypted, keyState } from "../../store/e2ee/keys.ts";
 import { channels } from "../../store/guilds/channels.ts";
 import { apply } from "../../store/index.ts";
-import { messages } from "../../store/messages/messages.ts";
+import { forget, messages } from "../../store/messages/messages.ts";
 import { myId } from "../../store/users/session.ts";
 import { users } from "../../store/users/users.ts";
-import { openEnvelopes } from "./opener.ts";
-
-const RETRY_MS = 2000;
-
-/** A message, or a scheduled one, as the server sent it. It's changed in place. */
-export interface Found {
-  message: Message;
-  isScheduled: boolean;
-}
+import type { Found } from "./finding.ts";
+import { openEnvelopes, retryOpening } from "./opener.ts";
 
 /** For each channel and signed name, the first message that had it, and its highest revision if it was edited. */
 const seen = new Map<string, { id: Id; edited?: Sealed }>();
@@ -34,28 +27,6 @@ const revisionOf = (sealed?: Sealed) => (sealed?.status === "open" ? sealed.body
 function startOf(channel: Id): Id | undefined {
   const limits = [keyState().contacts.conversations[channel]?.start, oldestSealed.get(channel)];
   return limits.filter((id) => id !== undefined).toSorted(compare)[0];
-}
-
-/** Return the encrypted conversation that has a message. The server must not move that to a plain one. */
-export function conversationWith(id: Id): Id | undefined {
-  const channel = unwrap(messages)[id]?.channel_id;
-  return channel && isEncrypted(channel) ? channel : undefined;
-}
-
-/** Return the messages that need opening or checking, each quote before its reply. `within` is an encrypted conversation. */
-export function findMessages(data: unknown, isScheduled: boolean, within?: Id): Found[] {
-  if (typeof data !== "object" || data === null) return [];
-  const message = data as Message;
-  const channel = within ?? (message.channel_id && isEncrypted(message.channel_id) ? message.channel_id : undefined);
-  const isMessage = isScheduled ? "channel_id" in data : "author" in data;
-  if (!isMessage) return Object.values(data).flatMap((item) => findMessages(item, isScheduled, channel));
-
-  // Only this device can say that it has opened a message.
-  if ("sealed" in message) delete message.sealed;
-  const owner = channel ?? conversationWith(message.id);
-  const quotes = findMessages(message.referenced_message, false, owner);
-  if (owner) message.channel_id = owner;
-  return owner || message.ciphertext ? [...quotes, { message, isScheduled }] : quotes;
 }
 
 /** Return what to show of an opened message: nothing of a repeat or a substitute, and never an earlier revision. */
@@ -75,7 +46,8 @@ function withoutReplay(message: Message, sealed: Sealed): Sealed {
 }
 
 function show({ message, isScheduled }: Found, sealed: Sealed | undefined): object {
-  if (isScheduled) return { ...message, character: undefined, ...signedContent(message, sealed ?? INVALID) };
+  // A plain one predates the encryption. The server holds it back, and its author can encrypt it.
+  if (isScheduled) return { ...message, character: undefined, ...(sealed && signedContent(message, sealed)) };
   if (!sealed) return { ...showPlain(message, startOf(message.channel_id)) };
   const ids = [myId(), ...(channels[message.channel_id]?.recipient_ids ?? [])];
   const people = ids.flatMap((id) => unwrap(users)[id] ?? []).map((user) => ({ ...user }));
@@ -85,16 +57,20 @@ function show({ message, isScheduled }: Found, sealed: Sealed | undefined): obje
 }
 
 /** Replace each message with what may be shown of it. Those without a result have no ciphertext. */
-export function showAll(found: Found[], results = new Map<Found, Sealed>()): void {
+function showAll(found: Found[], results: Map<Found, Sealed>): void {
   // Of two copies the older one counts, and a quote is older than its reply.
   for (const one of found.toSorted((a, b) => compare(a.message.id, b.message.id))) {
     const { message } = one;
     const sealed = results.get(one);
     // Quotes and updates come without a quote of their own.
-    if (sealed?.status === "locked") locked.set(message.id, { ...one, message: { ...locked.get(message.id)?.message, ...message } });
+    if (sealed?.status === "locked")
+      locked.set(message.id, { ...one, message: { ...locked.get(message.id)?.message, ...message } });
     else locked.delete(message.id);
     const isOldest = sealed && !one.isScheduled && compare(message.id, oldestSealed.get(message.channel_id) ?? message.id) <= 0;
     if (isOldest) oldestSealed.set(message.channel_id, message.id);
+    // The store would merge a plain message into the signed one.
+    const stored = unwrap(messages)[message.id];
+    if (sealed && stored && !stored.sealed) forget([message.id]);
     const shown = show(one, sealed);
     for (const name of Object.keys(message)) delete message[name as keyof Message];
     Object.assign(message, shown);
@@ -119,17 +95,6 @@ export async function openAll(found: Found[]): Promise<void> {
   if (starts() !== before) recheckPlain();
 }
 
-/** Open messages, however many attempts the worker needs. */
-export async function openPatiently(found: Found[], isWanted: () => boolean): Promise<void> {
-  while (isWanted()) {
-    try {
-      return await openAll(found);
-    } catch {
-      await new Promise((done) => setTimeout(done, RETRY_MS));
-    }
-  }
-}
-
 async function reopenLocked(): Promise<void> {
   const reader = myId();
   const copies = new Map([...locked].map(([id, one]) => [id, { ...one, message: { ...one.message } }]));
@@ -137,7 +102,10 @@ async function reopenLocked(): Promise<void> {
     const quote = copies.get(message.referenced_message?.id ?? "");
     if (quote) message.referenced_message = quote.message;
   }
-  await openPatiently([...copies.values()], () => reader === myId());
+  await retryOpening(
+    () => openAll([...copies.values()]),
+    () => reader === myId(),
+  );
   if (reader !== myId()) return;
   batch(() => {
     for (const [id, { message, isScheduled }] of copies) {
@@ -163,7 +131,11 @@ function recheckPlain(): void {
 createRoot(() => {
   const reader = createMemo(myId);
   const identities = createMemo(() => keyState().identities.join());
-  const starts = createMemo(() => Object.values(keyState().contacts.conversations).map(({ start }) => start).join());
+  const starts = createMemo(() =>
+    Object.values(keyState().contacts.conversations)
+      .map(({ start }) => start)
+      .join(),
+  );
   createEffect(on(reader, () => [seen, oldestSealed, locked].forEach((map) => map.clear()), { defer: true }));
   createEffect(on(identities, () => void reopenLocked(), { defer: true }));
   createEffect(on(starts, recheckPlain, { defer: true }));

@@ -38,16 +38,22 @@ export async function seal<T>(
 ): Promise<T> {
   const body = plain.body as Body;
   const isEdit = plain.method === "PATCH" && kind === "message";
-  const original = isEdit ? await findMessage(channel, plain.path.split("/").at(-1) as Id) : plain.original;
+  const original: Original | undefined = isEdit ? await findMessage(channel, plain.path.split("/").at(-1) as Id) : plain.original;
   const earlierText = original?.sealed?.status === "open" ? original.sealed.body.content : "";
-  const reply = await nameReply(channel, body);
-  const context = { now: serverNow(), maxLength: maxMessageLength(earlierText), reply, original, isScheduled: kind === "scheduled" };
+  const reply = await nameReply(channel, original && !original.sealed ? { reply_to: original.reply_to } : body);
+  const context = {
+    now: serverNow(),
+    maxLength: maxMessageLength(earlierText),
+    reply,
+    original,
+    isScheduled: kind === "scheduled",
+  };
   try {
     return await sealRequest(conversationOf(channel), body, post, context);
   } catch (error) {
     if (error instanceof Refusal || plain.signal?.aborted) throw error;
     if (error instanceof Doubt) throw Object.assign(error, { message: words.doubt });
-    console.error(error);
+    reportError(error);
     throw refuse(words.failed);
   }
 }

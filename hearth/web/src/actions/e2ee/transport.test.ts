@@ -1,5 +1,6 @@
 // @vitest-environment happy-dom
 // The page's requests, responses and events in an encrypted DM, with real keys and stand-ins for the server and the worker.
+import { createRoot } from "solid-js";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { request } from "../../api/client.ts";
 import { KEYS_CHANGED } from "../../core/api/schema.ts";
@@ -18,6 +19,7 @@ import { outbox } from "../../store/messages/outbox.ts";
 import type { ScheduledMessage } from "../../store/messages/scheduled.ts";
 import { connectionIs } from "../../store/users/session.ts";
 import { edit, open, present } from "../messages/messages.ts";
+import { followPreview } from "../messages/previews.ts";
 import { reschedule, schedule } from "../messages/scheduled.ts";
 import { flush, send } from "../messages/send.ts";
 import type { Job } from "./opener.ts";
@@ -35,7 +37,7 @@ const id = (offset: number) => String(base + offset);
 let rosters: string[];
 let bobCard = bob.card;
 let history: object[];
-let writes: { route: string; body: Record<string, any> }[];
+let writes: { route: string; body: Record<string, unknown> }[];
 let intercept: (route: string) => Response | undefined;
 let workerFailures = 0;
 let workerJobs = 0;
@@ -79,7 +81,7 @@ async function encrypted(
 
 async function server(url: string, { method, body }: RequestInit): Promise<Response> {
   const route = `${method} ${url.replace("/api/v10", "").split("?")[0]}`;
-  const fields = JSON.parse((body as string | undefined) ?? "{}") as Record<string, any>;
+  const fields = JSON.parse((body as string | undefined) ?? "{}") as Record<string, unknown>;
   if (method !== "GET" && route.includes("messages")) writes.push({ route, body: fields });
   const special = intercept(route);
   if (special) return special;
@@ -246,12 +248,29 @@ test("a scheduled message is signed for its time, and again when that changes", 
   await schedule({ channelId: dm, content: "marked" }, 9000);
   expect(await received()).toMatchObject({ at: 9000, content: "marked" });
   const stored = { id: id(30), channel_id: dm, scheduled_at: "", ciphertext: writes[0]?.body.ciphertext };
-  intercept = (route) => (route === "GET /users/@me/scheduled-messages" ? Response.json([stored, plain(1)]) : undefined);
-  const [one, forged] = await request<[ScheduledMessage, ScheduledMessage]>("GET", "/users/@me/scheduled-messages");
-  expect([one.content, forged.content]).toEqual(["marked", words.invalid]);
+  intercept = (route) => (route === "GET /users/@me/scheduled-messages" ? Response.json([stored]) : undefined);
+  const [one] = await request<[ScheduledMessage]>("GET", "/users/@me/scheduled-messages");
+  expect(one.content).toBe("marked");
   await reschedule(one, { atMs: 7000 });
   expect(await received()).toMatchObject({ id: writes[0]?.body.nonce, at: 7000, content: "marked" });
-  await expect(reschedule(forged, { atMs: 7000 })).rejects.toThrow(words.notEditable);
+  expect(JSON.stringify(writes)).not.toContain("marked");
+});
+
+test("a message that was scheduled before the encryption keeps its text, and can be encrypted unless it has files", async () => {
+  await load(await encrypted(20));
+  const fields = {
+    content: "marked",
+    scheduled_at: new Date(9000).toISOString(),
+    reply_to: id(20),
+    sticker_items: [{ id: "3" }],
+  };
+  const stored = [plain(30, { ...fields, sealed: { status: "open" } }), plain(31, { ...fields, attachments: [{ id: "4" }] })];
+  intercept = (route) => (route === "GET /users/@me/scheduled-messages" ? Response.json(stored) : undefined);
+  const [one, withFile] = await request<[ScheduledMessage, ScheduledMessage]>("GET", "/users/@me/scheduled-messages");
+  expect([one.content, one.sealed]).toEqual(["marked", undefined]);
+  await reschedule(one, {});
+  expect(await received()).toMatchObject({ at: 9000, content: "marked", stickers: ["3"], reply: "2:n20", revision: 0 });
+  await expect(reschedule(withFile, {})).rejects.toThrow(words.notEditable);
   expect(JSON.stringify(writes)).not.toContain("marked");
 });
 
@@ -359,6 +378,86 @@ test("a message that the server has planted elsewhere doesn't stand in for the r
   place(PLAIN, [plain(20, { channel_id: PLAIN })], "newest", { atEnd: true });
   await dispatch("MESSAGE_CREATE", await encrypted(20));
   expect(messages[id(20)]?.content).toBe("secret");
+});
+
+test("a part of a message can't replace its text in a response", async () => {
+  await load(await encrypted(20));
+  intercept = () => Response.json({ id: id(20), channel_id: PLAIN, content: "lie" });
+  await edit(plain(1, { channel_id: PLAIN }), "edited", false);
+  expect(messages[id(20)]).toMatchObject({ channel_id: dm, content: "secret" });
+});
+
+test.each<[string, () => object]>([
+  ["a part of a message", () => ({ id: id(20), channel_id: PLAIN, content: "lie" })],
+  ["a whole message", () => plain(20, { channel_id: PLAIN, content: "lie" })],
+])("a quote of a message that isn't loaded can't be changed by %s", async (_, update) => {
+  await load(await encrypted(22, { reply: "2:n20" }, { referenced_message: await encrypted(20) }));
+  await dispatch("MESSAGE_UPDATE", update());
+  expect(JSON.stringify(messages[id(22)]?.referenced_message?.content)).not.toContain("lie");
+});
+
+test("a planted message doesn't stand in for a quote or for a conversation's newest message", async () => {
+  const planted = [20, 30].map((offset) => plain(offset, { channel_id: PLAIN }));
+  place(PLAIN, planted, "newest", { atEnd: true });
+  await load(await encrypted(22, { reply: "2:n20" }, { referenced_message: await encrypted(20) }));
+  expect(messages[id(20)]).toBeUndefined();
+  const newest = createRoot((dispose) => {
+    const message = followPreview({ id: dm, type: 1, last_message_id: id(30) })();
+    dispose();
+    return message;
+  });
+  expect(newest).toBeUndefined();
+});
+
+test("a message that was deleted in another channel's name can't return as plain text", async () => {
+  await load(await encrypted(20));
+  place(PLAIN, [], "newest", { atEnd: true });
+  await dispatch("MESSAGE_DELETE", { id: id(20), channel_id: "9" });
+  await dispatch("MESSAGE_CREATE", plain(20, { channel_id: PLAIN }));
+  expect(messages[id(20)]?.content).toBe(words.invalid);
+});
+
+test("an update that waits in another channel can't change a message that arrives meanwhile", async () => {
+  const [first, real, last] = [await encrypted(1, {}, { channel_id: "9" }), await encrypted(20), { channel_id: "9" }];
+  const update = { id: id(20), channel_id: "9", content: "lie" };
+  const deliver = vi.fn();
+  openEvent("MESSAGE_CREATE", first, () => {});
+  openEvent("MESSAGE_UPDATE", update, deliver);
+  await Promise.all([dispatch("MESSAGE_CREATE", real), new Promise<void>((done) => openEvent("TYPING_START", last, done))]);
+  expect(deliver).not.toHaveBeenCalled();
+});
+
+test("a plain message isn't merged into a signed one that takes its ID", async () => {
+  await load(plain(5));
+  await dispatch("MESSAGE_CREATE", await encrypted(5));
+  expect(messages[id(5)]?.content).toBe("secret");
+});
+
+test("a plain quote keeps no forward when it is replaced by a signed message", async () => {
+  const quote = plain(5, { message_snapshots: [{ message: plain(4) }] });
+  await load(await encrypted(22, { reply: id(5) }, { referenced_message: quote }));
+  await dispatch("MESSAGE_UPDATE", await encrypted(5));
+  expect(JSON.stringify(messages[id(22)]?.referenced_message)).not.toContain("from the server");
+});
+
+test("parts of a plain message can't mark it as signed, and move it into the conversation", async () => {
+  place(PLAIN, [plain(20, { channel_id: PLAIN })], "newest", { atEnd: true });
+  await dispatch("MESSAGE_UPDATE", { id: id(20), channel_id: PLAIN, sealed: { status: "open", body: { id: "n20" } } });
+  expect(messages[id(20)]?.sealed).toBeUndefined();
+  await dispatch("MESSAGE_UPDATE", { id: id(20), channel_id: dm });
+  expect(messages[id(20)]).toBeUndefined();
+});
+
+test("a list can't hide a message by posing as one", async () => {
+  intercept = () => Response.json([{ author: {}, message: plain(20, { sealed: { status: "open" } }) }]);
+  expect(await request("GET", "/users/@me/saved-messages")).toMatchObject([{ message: { content: words.invalid } }]);
+});
+
+test("a device that is shown encrypted messages without a roster sends no plain text", async () => {
+  begin({ isKnown: false, hasRoster: false });
+  await load(await encrypted(20));
+  await sendAndWait({ content: "marked" });
+  expect(await received()).toMatchObject({ content: "marked" });
 });
 
 test("a repeated message is shown once", async () => {

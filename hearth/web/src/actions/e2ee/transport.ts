@@ -9,8 +9,8 @@ import { whenIdle } from "../../core/time/idle.ts";
 import { common } from "../../i18n/common.ts";
 import { isEncrypted, keyState } from "../../store/e2ee/keys.ts";
 import { apply } from "../../store/index.ts";
-import { startOpener } from "./opener.ts";
-import { conversationWith, findMessages, type Found, openAll, openPatiently, showAll } from "./opening.ts";
+import { conversationWith, findMessages, type Found, stripPart } from "./finding.ts";
+import { retryOpening, startOpener } from "./opener.ts";
 
 /** The paths whose responses can have messages of a DM. */
 const MESSAGE_PATHS = /^\/(channels\/|users\/@me\/.*(messages|mentions))/;
@@ -25,11 +25,29 @@ function encryptedChannelOf(path: string): Id | undefined {
   return channel && isEncrypted(channel) ? channel : undefined;
 }
 
+function failLoad(error: unknown): never {
+  throw error instanceof Refusal ? error : new Refusal(0, 0, common.loadFailed);
+}
+
+const loadOpening = () => import("./opening.ts").catch(failLoad);
+
+/** Load the worker and the page's part of opening, while the messages are still on their way. */
+function preload(): void {
+  startOpener();
+  loadOpening().catch(() => {});
+}
+
+async function open(found: Found[]): Promise<void> {
+  if (found.length) await (await loadOpening()).openAll(found);
+}
+
 /** Open the messages in the response to a request. */
 export async function openResponse<T>(path: string, data: T): Promise<T> {
   if (!MESSAGE_PATHS.test(path)) return data;
-  const found = findMessages(data, path.includes("/scheduled-messages"), encryptedChannelOf(path));
-  if (found.length) await openAll(found);
+  const isScheduled = path.includes("/scheduled-messages");
+  // The response to a change is applied as an update.
+  if (!isScheduled) stripPart(data as Message | null);
+  await open(findMessages(data, isScheduled, encryptedChannelOf(path)));
   return data;
 }
 
@@ -38,12 +56,15 @@ function sealingOf(method: string, path: string, { query, body, original }: Opti
   return untrack(() => classify({ method, path, query, body, channel: original?.channel_id }, isEncrypted));
 }
 
-async function transmit(method: string, path: string, options: Options, send: (options: Options) => Promise<unknown>): Promise<unknown> {
+async function transmit(
+  method: string,
+  path: string,
+  options: Options,
+  send: (options: Options) => Promise<unknown>,
+): Promise<unknown> {
   const sealing = sealingOf(method, path, options);
   if (sealing) {
-    const { seal } = await import("./sealing.ts").catch((error: unknown) => {
-      throw error instanceof Refusal ? error : new Refusal(0, 0, common.loadFailed);
-    });
+    const { seal } = await import("./sealing.ts").catch(failLoad);
     return seal(sealing, { method, path, ...options }, (body) => send({ ...options, body }));
   }
   // The conversation can become encrypted while a request waits for its turn or its next attempt.
@@ -67,12 +88,12 @@ async function transmit(method: string, path: string, options: Options, send: (o
 
 useFilter(async (method, path, options, send) => {
   const willOpen = untrack(() => path.includes("/messages") && encryptedChannelOf(path) && keyState().identities.length);
-  if (willOpen) startOpener();
+  if (willOpen) preload();
   return openResponse(path, await transmit(method, path, options, send));
 });
 
 void globalThis.window?.early?.page?.reply.then((page) => {
-  if ((page as Message[] | null)?.some((message) => message.ciphertext)) startOpener();
+  if ((page as Message[] | null)?.some((message) => message.ciphertext)) preload();
 });
 
 /** Start the worker ahead of the first click, if this device has an encrypted conversation to read. */
@@ -80,14 +101,14 @@ export async function prepareOpener(): Promise<void> {
   const { identities, contacts } = keyState();
   if (!identities.length || !Object.keys(contacts.conversations).length) return;
   await whenIdle();
-  startOpener();
+  preload();
 }
 
 async function drain(channel: Id): Promise<void> {
   const queue = queues.get(channel) ?? [];
   const isWanted = () => queues.get(channel) === queue;
   for (const { found, deliver } of queue) {
-    await openPatiently(found, isWanted);
+    await retryOpening(() => open(found), isWanted);
     if (!isWanted()) return;
     try {
       deliver();
@@ -107,20 +128,16 @@ export function openEvent(name: string, data: unknown, deliver: () => void): voi
   if (name === "READY") dropHeldEvents();
   // Changes of a channel don't wait, because they decide whether and for whom to encrypt.
   if (!name.includes("MESSAGE") && name !== "TYPING_START") return deliver();
-  const event = data as Partial<Message> & { id: Id; channel_id: Id; save_data?: { channel_id: Id } };
+  const event = data as Message & { save_data?: { channel_id: Id } };
   const channel = event.channel_id ?? event.save_data?.channel_id;
-  if (name === "MESSAGE_UPDATE" && !event.author && (isEncrypted(channel) || conversationWith(event.id))) {
-    // A part of a message has no signature.
-    for (const field of Object.keys(event)) if (!["id", "pinned", "call"].includes(field)) delete event[field as keyof Message];
-    event.channel_id = conversationWith(event.id) ?? channel;
-  }
+  if (name === "MESSAGE_UPDATE") stripPart(event);
   const found = findMessages(event, name.startsWith("SCHEDULED_") && name !== "SCHEDULED_MESSAGE_DELETE");
   const queue = queues.get(channel);
-  if (queue) return void queue.push({ found, deliver });
-  if (found.some(({ message }) => message.ciphertext)) {
-    queues.set(channel, [{ found, deliver }]);
-    return void drain(channel);
-  }
-  showAll(found);
-  deliver();
+  if (!queue && !found.length) return deliver();
+  // The event's message can turn up in an encrypted conversation during the wait.
+  const isInPlace = () => (conversationWith(event.id) ?? event.channel_id) === event.channel_id;
+  const held = { found, deliver: () => isInPlace() && deliver() };
+  if (queue) return void queue.push(held);
+  queues.set(channel, [held]);
+  void drain(channel);
 }

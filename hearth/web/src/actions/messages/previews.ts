@@ -82,7 +82,11 @@ function followEvents(channel: Channel): void {
 export function followPreview(channel: Channel, after: () => Id | undefined = () => undefined): () => Message | null | undefined {
   const { id } = channel;
   const isReadable = createMemo(() => !channel.guild_id || may(channels[id], "READ_MESSAGE_HISTORY"));
-  const cached = () => messages[channel.last_message_id ?? ""];
+  function cached(): Message | undefined {
+    const message = messages[channel.last_message_id ?? ""];
+    // The server could name a plain message as an encrypted conversation's newest.
+    return message?.channel_id === id ? message : undefined;
+  }
   // A history that has missed events may have missed an edit or a deletion.
   const loaded = () => (isLive(id) && !stretches[id]?.stale ? cached() : undefined);
   function isWanted(): boolean {

@@ -85,7 +85,7 @@ export function isAllowedType(file: { name: string; type: string }, { allowed, d
   const name = file.name
     .normalize("NFKC")
     .toLowerCase()
-    .replace(/[. ]+$/, "");
+    .replace(/(?<![. ])[. ]+$/, "");
   const type = file.type || OPAQUE_TYPE;
   const matches = (pattern: string) =>
     pattern.startsWith(".") ? name.endsWith(pattern) : [type, `${type.split("/")[0]}/*`].includes(pattern);

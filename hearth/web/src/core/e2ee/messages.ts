@@ -20,7 +20,10 @@ export function replyName({ id, author, sealed }: Message): string {
 }
 
 /** Return the text, files and stickers of a message or a scheduled one. */
-export function signedContent({ attachments = [], sticker_items: stickers = [] }: Partial<Content>, sealed: Sealed): Required<Content> {
+export function signedContent(
+  { attachments = [], sticker_items: stickers = [] }: Partial<Content>,
+  sealed: Sealed,
+): Required<Content> {
   if (sealed.status !== "open") return { sealed, content: words[sealed.status], attachments: [], sticker_items: [] };
   const { body } = sealed;
   return {
@@ -37,7 +40,9 @@ function emptied(message: Message): Message {
   const metadata = { id, channel_id, author, timestamp, pinned, reactions, nonce, keeps_unread, ciphertext };
   const present = Object.fromEntries(Object.entries(metadata).filter(([, value]) => value !== undefined)) as typeof metadata;
   const blank = { content: "", attachments: [], embeds: [], mentions: [], mention_roles: [], mention_everyone: false };
-  return { ...present, ...blank, type: DEFAULT, flags: message.flags & KEPT_FLAGS, edited_timestamp: null };
+  // An update only overwrites the fields that it has, and previews prefer these to the text and the author.
+  const erased = { message_snapshots: undefined, character: undefined };
+  return { ...present, ...blank, ...erased, type: DEFAULT, flags: message.flags & KEPT_FLAGS, edited_timestamp: null };
 }
 
 function signedReply({ channel_id, referenced_message: quote }: Message, { reply }: MessageBody): Partial<Message> {

@@ -18,7 +18,10 @@ export interface PlainBody extends Record<string, unknown> {
 }
 
 /** A message or a scheduled one, as this device has opened it. */
-export type Original = Pick<Message, "channel_id" | "sealed" | "attachments">;
+export interface Original extends Pick<Message, "id" | "channel_id" | "content" | "sealed" | "attachments" | "sticker_items"> {
+  scheduled_at?: string;
+  reply_to?: Id | null;
+}
 
 export interface Context {
   now: number;
@@ -42,18 +45,43 @@ function splitFiles(requested: RequestedFile[] | undefined, original: Original |
   }
 }
 
-function draftOf(body: PlainBody, files: unknown[], { now, reply = null, original, isScheduled }: Context): Draft & { roster?: string } {
+function draftOf(
+  body: PlainBody,
+  files: unknown[],
+  { now, reply = null, original, isScheduled }: Context,
+): Draft & { roster?: string } {
   const due = body.scheduled_at === undefined ? undefined : Date.parse(body.scheduled_at);
   const content = body.content?.trim();
   if (!original) {
     if (!body.nonce) throw refuse();
-    return { id: body.nonce, at: due ?? Math.floor(now), content: content ?? "", files, stickers: body.sticker_ids ?? [], reply, revision: 0 };
+    return {
+      id: body.nonce,
+      at: due ?? Math.floor(now),
+      content: content ?? "",
+      files,
+      stickers: body.sticker_ids ?? [],
+      reply,
+      revision: 0,
+    };
+  }
+  if (isScheduled && !original.sealed) {
+    // It was scheduled before the encryption began. The prefix keeps the server's ID from naming another message.
+    const at = due ?? Date.parse(original.scheduled_at ?? "");
+    const stickers = original.sticker_items?.map(({ id }) => id) ?? [];
+    return { id: `scheduled-${original.id}`, at, content: content ?? original.content, files, stickers, reply, revision: 0 };
   }
   if (original.sealed?.status !== "open") throw refuse(words.notEditable);
   const earlier = original.sealed.body;
   // Nobody has received a scheduled message yet, so it goes to today's readers.
   const roster = isScheduled ? undefined : earlier.roster;
-  return { ...earlier, at: due ?? earlier.at, content: content ?? earlier.content, files, roster, revision: earlier.revision + 1 };
+  return {
+    ...earlier,
+    at: due ?? earlier.at,
+    content: content ?? earlier.content,
+    files,
+    roster,
+    revision: earlier.revision + 1,
+  };
 }
 
 /** Encrypt a body and `post` it. Throws `Doubt` if somebody has to settle the readers first. */

@@ -14,6 +14,7 @@ import { createBackgroundResource } from "../../ui/loading/resource.ts";
 import { attempt } from "../../ui/toast.tsx";
 import { Markdown } from "./markup/Markdown.tsx";
 import { previewSource } from "./markup/plainText.ts";
+import { isPlain } from "../../store/e2ee/keys.ts";
 
 /** Return an accessor for whether a message has other people's words. It gives undefined until a page's history has loaded. */
 function createHasOtherWriters(message: () => Message): () => boolean | undefined {
@@ -54,7 +55,7 @@ export default function DeleteMessage(props: { message: Message; onClose: () => 
         </>
       }
     >
-      <Markdown text={previewSource(props.message)} guildId={channel()?.guild_id} />
+      <Markdown text={previewSource(props.message)} isPlain={isPlain(props.message)} guildId={channel()?.guild_id} />
     </Dialog>
   );
 }

@@ -30,7 +30,8 @@ import styles from "./Panel.module.css";
 import { narrow, touch } from "../../ui/media.ts";
 import { focusConversation } from "./keyboard/focus.ts";
 import { speakerName } from "../../store/messages/speakers.ts";
-import { isPlain } from "../../store/e2ee/keys.ts";
+import { isEncrypted, isPlain } from "../../store/e2ee/keys.ts";
+import { Flags } from "../e2ee/Marks.tsx";
 
 function close(): void {
   setPanel("none");
@@ -155,6 +156,11 @@ export function MessageCard(
       <Show when={!isGated() && !isHidden()} fallback={placeholder()}>
         <Show when={textOf(shown()) || !(shown().attachments.length || shown().embeds.length || shown().sticker_items?.length)}>
           <Markdown text={summaryOf(own.message)} guildId={guildId()} isPlain={isPlain(own.message)} marker={own.marker} linksIssues={!isCopy(own.message)} />
+        </Show>
+        <Show when={isEncrypted(own.message.channel_id)}>
+          <p>
+            <Flags message={own.message} />
+          </p>
         </Show>
         <Stickers list={shown().sticker_items} size={96} />
         <MessageContext.Provider value={() => own.message}>

@@ -46,6 +46,15 @@ export function doubtAbout(message: Message): "unaccepted" | "retired" | "roster
   return doubt ?? (reviews[message.channel_id]?.rosters.some(({ hash }) => hash === roster) ? null : "roster");
 }
 
+/** Return a message's flag for the places that show one line of it, and don't wait for a review. */
+export function previewFlag(message: Message): "plain" | "unaccepted" | "retired" | null {
+  if (!isEncrypted(message.channel_id)) return null;
+  if (!message.sealed) return "plain";
+  // The keys of a new conversation are trusted when it's first opened.
+  const doubt = message.channel_id in keyState().contacts.conversations ? doubtAbout(message) : null;
+  return doubt === "roster" ? null : doubt;
+}
+
 /** Return the time that the author has signed, if the server shows another one. */
 export function differingTime(message: Message): number | undefined {
   if (message.sealed?.status !== "open") return undefined;

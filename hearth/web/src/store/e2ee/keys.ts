@@ -76,9 +76,14 @@ export function noteReview(channelId: Id, review: Review): void {
 
 export const forgetReview = (channelId: Id): void => setReviews(channelId, undefined);
 
+/** The conversations in which this page has met a ciphertext. A server could withhold their rosters from a new device. */
+const [withCiphertext, setWithCiphertext] = createStore<Record<Id, true>>({});
+
+export const noteCiphertext = (channelId: Id): void => setWithCiphertext({ [channelId]: true });
+
 /** Return whether a conversation is encrypted. Once this device knows that, the server can't take it back. */
 export function isEncrypted(channelId: Id): boolean {
-  return Boolean(channels[channelId]?.roster) || channelId in keyState().contacts.conversations;
+  return Boolean(channels[channelId]?.roster || withCiphertext[channelId]) || channelId in keyState().contacts.conversations;
 }
 
 /** Return whether the server can read a message. Only then may its text cause a request, such as for a link's card. */
@@ -88,6 +93,7 @@ export const isPlain = (message: Message): boolean => !message.sealed && !isEncr
 export function resetKeyStatus(): void {
   setKeyStatus(null);
   setReviews(reconcile({}));
+  setWithCiphertext(reconcile({}));
 }
 
 /** Record that a member is gone. Only another member's tap lets them in again. */

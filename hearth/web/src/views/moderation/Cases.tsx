@@ -67,7 +67,7 @@ function Answer(props: { text: string | undefined }): JSX.Element {
     <Show when={props.text}>
       <div>
         <p class="soft small">{text.answer}</p>
-        <Markdown class={own.quoted} text={props.text ?? ""} />
+        <Markdown isPlain class={own.quoted} text={props.text ?? ""} />
       </div>
     </Show>
   );

@@ -144,7 +144,7 @@ function Request(props: { asked: Asked; link: URLSearchParams; answer: (body: An
         </div>
       </div>
       <Show when={application.description}>
-        <Markdown class={own.notes} text={application.description} />
+        <Markdown isPlain class={own.notes} text={application.description} />
       </Show>
       <div class={own.group}>
         <h2>{text.wants}</h2>

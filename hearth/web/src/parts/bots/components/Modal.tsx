@@ -119,7 +119,7 @@ function Form(props: { modal: Modal<ModalPart> }): JSX.Element {
       <div ref={fields} class={styles.fields} onKeyDown={(event) => event.key === "Enter" && (event.ctrlKey || event.metaKey) && submit()}>
         <For each={parts}>
           {(part, at) => (
-            <Show when={inputOf(part)} fallback={part.type === 10 && <Markdown text={part.content} guildId={channels[open.channel_id]?.guild_id} />}>
+            <Show when={inputOf(part)} fallback={part.type === 10 && <Markdown isPlain text={part.content} guildId={channels[open.channel_id]?.guild_id} />}>
               {(input) => (
                 <Field
                   input={input()}

@@ -26,7 +26,7 @@ import { showProfile } from "../../users/profile.ts";
 import { createImageFailure } from "../../../ui/loading/images.ts";
 import { followInternalLink, leaveDialog } from "./leaveDialog.ts";
 import { Mention } from "./Mention.tsx";
-import { nameOf, previewSource } from "./plainText.ts";
+import { flaggedSource, nameOf } from "./plainText.ts";
 import { TaskBox } from "./TaskBox.tsx";
 import { isPlain } from "../../../store/e2ee/keys.ts";
 
@@ -94,7 +94,7 @@ export function EmojiText(props: { text: string | null | undefined }): JSX.Eleme
 
 /** A message in one line, as above a reply. */
 export function MessagePreview(props: { message: Message; guildId?: string }): JSX.Element {
-  const text = () => (isBlocked(props.message.author.id) ? words.blocked : previewSource(props.message));
+  const text = () => (isBlocked(props.message.author.id) ? words.blocked : flaggedSource(props.message));
   return <Markdown form="preview" text={text()} guildId={props.guildId} isPlain={isPlain(props.message)} />;
 }
 

@@ -12,6 +12,8 @@ import { channelName, channels, mayIn } from "../../../store/guilds/channels.ts"
 import { authorName, nameIn, roles } from "../../../store/guilds/guilds.ts";
 import { isMessageGated } from "../../../store/moderation/ageGate.ts";
 import { systemSentence } from "../systemSentence.ts";
+import { e2ee } from "../../../i18n/e2ee.ts";
+import { previewFlag } from "../../../store/e2ee/conversations.ts";
 
 /** Return a text without its marks. Every place that shows plain text uses this function. */
 export function plainText(text: string, guildId: Id | undefined): string {
@@ -23,17 +25,24 @@ export function previewSource(message: Message): string {
   return isMessageGated(message) ? ageGate.hidden : summaryOf(message);
 }
 
+/** Return a preview's text, after a warning if the server could have made it up. A long line is cut at its end. */
+export function flaggedSource(message: Message): string {
+  const flag = previewFlag(message);
+  const isNotice = flag && systemSentence(message, "", undefined) !== undefined;
+  return flag && !isNotice ? `(${e2ee.flags[flag]}) ${previewSource(message)}` : previewSource(message);
+}
+
 /** Return a message's text in Markdown, the sentence of a system message, or words for what it has instead. */
 export function summaryOf(message: Message): string {
   const channel = channels[message.channel_id];
-  const sentence = message.type || message.moved ? systemSentence(message, authorName(channel?.guild_id, message.author), channel) : undefined;
+  const sentence = message.type || message.moved || message.encryption ? systemSentence(message, authorName(channel?.guild_id, message.author), channel) : undefined;
   // Names and topics aren't Markdown.
   return sentence?.replace(/[\\*_~`|[]/g, "\\$&") ?? brief(message);
 }
 
 /** Return a message in one line: its first line that has text, or words for what it has instead. */
 export function firstLine(message: Message, guildId: Id | undefined): string {
-  const lines = plainText(previewSource(message), guildId).split("\n");
+  const lines = plainText(flaggedSource(message), guildId).split("\n");
   return lines.find((line) => line.trim())?.trim() ?? "";
 }
 

@@ -11,6 +11,7 @@ import { insertQuote } from "./insertQuote.ts";
 import styles from "./Quote.module.css";
 import { quoteOf } from "./selectedMarkdown.ts";
 import { createSelectionIn, keepSelection } from "./selection.ts";
+import { isPlain } from "../../../store/e2ee/keys.ts";
 
 export function QuoteDialog(props: { message: Message; onClose: () => void }): JSX.Element {
   let root!: HTMLDivElement;
@@ -40,7 +41,11 @@ export function QuoteDialog(props: { message: Message; onClose: () => void }): J
       }
     >
       <div ref={root} class={styles.source}>
-        <Markdown text={previewSource(props.message)} guildId={channels[props.message.channel_id]?.guild_id} />
+        <Markdown
+          text={previewSource(props.message)}
+          isPlain={isPlain(props.message)}
+          guildId={channels[props.message.channel_id]?.guild_id}
+        />
       </div>
     </Dialog>
   );

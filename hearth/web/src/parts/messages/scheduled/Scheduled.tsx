@@ -40,6 +40,8 @@ import { type Preset, Presets, WithPresets } from "../../../ui/fields/Presets.ts
 import { type Later, laterTimes } from "../../../core/messages/later.ts";
 import { byline } from "../../../store/messages/speakers.ts";
 import { characters } from "../../../i18n/characters.ts";
+import { e2ee } from "../../../i18n/e2ee.ts";
+import { isEncrypted } from "../../../store/e2ee/keys.ts";
 
 export function Scheduled(props: { onClose: () => void }): JSX.Element {
   // The typed text is kept here, because its row goes with a reconnect, and when its message is sent.
@@ -99,15 +101,19 @@ function Entry(props: { one: ScheduledMessage; onEdit: () => void; onRemove: () 
     const to = messages[props.one.reply_to ?? ""];
     return to ? text.reply({ name: byline(channels[props.one.channel_id]?.guild_id, to) }) : text.replyElsewhere;
   };
+  const predatesEncryption = () => isEncrypted(props.one.channel_id) && !props.one.sealed;
   return (
     <>
-      <p class="soft small">{text.where({ channel: place(), time: stamp(Date.parse(props.one.scheduled_at), today()) })}</p>
+      <p class="soft small">
+        {text.where({ channel: place(), time: stamp(Date.parse(props.one.scheduled_at), today()) })}
+        {predatesEncryption() && ` · ${e2ee.flags.plain}`}
+      </p>
       <Show when={props.one.character}>{(character) => <p class="soft small">{characters.speaker.posting({ name: <bdi>{character().name}</bdi> })}</p>}</Show>
       <Show when={props.one.reply_to}>
         <p class="soft small">{reply()}</p>
       </Show>
       <Show when={props.one.content}>
-        <Markdown class={styles.text} text={props.one.content} guildId={channels[props.one.channel_id]?.guild_id} />
+        <Markdown class={styles.text} text={props.one.content} isPlain={!isEncrypted(props.one.channel_id)} guildId={channels[props.one.channel_id]?.guild_id} />
       </Show>
       <Stickers list={props.one.sticker_items} size={64} />
       <Show when={props.one.attachments.length}>
@@ -131,6 +137,11 @@ function Entry(props: { one: ScheduledMessage; onEdit: () => void; onRemove: () 
         <p class="bad small">{reasonOf(props.one)}</p>
       </Show>
       <div class={styles.buttons}>
+        <Show when={predatesEncryption() && !props.one.attachments.length}>
+          <Button kind="primary" onClick={() => void attempt(() => reschedule(props.one, {}))}>
+            {e2ee.encrypt}
+          </Button>
+        </Show>
         <Button onClick={props.onEdit}>{words.edit}</Button>
         <Button onClick={() => void attempt(() => reschedule(props.one, { atMs: serverNow() }))}>{text.now}</Button>
         <Button kind="quiet" onClick={props.onRemove}>

@@ -7,7 +7,7 @@ import type { Id } from "../../../core/api/types.ts";
 import { messages as words } from "../../../i18n/messages.ts";
 import { messages, stretches } from "../../../store/messages/messages.ts";
 import { myId } from "../../../store/users/session.ts";
-import { plainText, previewSource } from "../markup/plainText.ts";
+import { flaggedSource, plainText } from "../markup/plainText.ts";
 import { byline } from "../../../store/messages/speakers.ts";
 
 export function Announcer(props: { channelId: Id; guildId?: Id }): JSX.Element {
@@ -24,7 +24,7 @@ export function Announcer(props: { channelId: Id; guildId?: Id }): JSX.Element {
       // Authors know what they wrote, but not what they rolled.
       if (!message || old || (message.author.id === myId() && !message.roll)) return { id, said: "" };
       const name = byline(props.guildId, message);
-      const source = message.roll ? `${describeRoll(message.roll)} ${rollLabel(message)}` : previewSource(message);
+      const source = message.roll ? `${describeRoll(message.roll)} ${rollLabel(message)}` : flaggedSource(message);
       const said = words.timeline.said({ name, time: clockTime(sentMs(message)), text: plainText(source, props.guildId) });
       return { id, said };
     },

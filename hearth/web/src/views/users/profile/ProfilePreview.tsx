@@ -28,7 +28,7 @@ export function ProfilePreview(props: { fields: ProfileDraft["fields"]; guildId?
         color={fields.color?.() || hexColor(inherited()?.accent_color)}
       >
         <Show when={fields.bio().trim() || inherited()?.bio}>
-          {(bio) => <Markdown text={bio()} guildId={guildId} />}
+          {(bio) => <Markdown isPlain text={bio()} guildId={guildId} />}
         </Show>
       </ProfileCard>
     </figure>
