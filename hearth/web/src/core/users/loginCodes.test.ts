@@ -43,3 +43,7 @@ test("no wrong, missing or extra character yields anything to send", () => {
     for (const wrong of replacements) expect(parseTypedCode(bare.slice(0, index) + wrong + bare.slice(index + 1))).toBeNull();
   }
 });
+
+test("the passphrase stays in the fragment of a link that has none", () => {
+  expect(formatCodeLink("https://chat.test/login/code?x", "SECRET")).toBe("https://chat.test/login/code?x#.SECRET");
+});

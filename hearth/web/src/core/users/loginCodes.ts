@@ -51,8 +51,12 @@ export function parseTypedCode(typed: string): LoginCode | null {
   return { code: rest.slice(0, SHORT_LENGTH), passphrase: rest.slice(SHORT_LENGTH) };
 }
 
-/** Extend the server's link. The code is in its fragment, which browsers never send. */
-export const formatCodeLink = (url: string, passphrase?: string): string => (passphrase ? `${url}.${passphrase}` : url);
+/** Extend the fragment of the server's link, which browsers never send. */
+export function formatCodeLink(url: string, passphrase?: string): string {
+  const link = new URL(url);
+  if (passphrase) link.hash += `.${passphrase}`;
+  return link.href;
+}
 
 export function parseScannedCode(fragment: string): LoginCode {
   const [code = "", passphrase] = fragment.split(".");
