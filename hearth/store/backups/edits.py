@@ -32,6 +32,7 @@ EDITS_NOT_KEPT = "Later edits of messages are undone."
 
 _EDITED_FIELDS = (
     "content",
+    "ciphertext",
     "edited_at_ms",
     "mention_everyone",
     "mentions",

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import lmdb
 import pytest
+from msgspec.structs import replace
 
 from hearth.core.backups.manifest import MESSAGES_FILE
 from hearth.core.messages.models import Message
@@ -77,3 +78,9 @@ def test_only_the_roles_of_both_sides_edit_a_page_even_if_it_moved(
             message = decode_record(verify_checksum(key, txn.get(key) or b""))
     assert message.page is not None
     assert (message.content, message.page.role_ids) == (text, (11,))
+
+
+def test_an_encrypted_message_keeps_its_edit() -> None:
+    old = Message(id=1, channel_id=2, author_id=3, type=0, content="", ciphertext=b"regretted")
+    new = replace(old, ciphertext=b"edited", edited_at_ms=5)
+    assert edits._with_edits(old, new) == new
