@@ -216,8 +216,6 @@ def _revokes_access(broadcast: Commit) -> bool:
     return any(type(each) is Token for each in broadcast.delete) or any(
         (type(each) is StandingChange and each.disabled)
         or (type(each) is Relationship and each.type == RelationshipType.BLOCKED)
-        # It may have retired a card, to which no leader must accept another message.
-        or (type(each) is User and each.dm_card is not None)
         for each in broadcast.save
     )
 

@@ -10,6 +10,7 @@ from msgspec.structs import replace
 from hearth.core.errors import ApiError
 from hearth.net.admin_server import handle_admin_request
 from hearth.net.cluster.bus import subscriber
+from hearth.net.cluster.bus.leader_bus import revocations
 from hearth.net.cluster.bus.records import BROADCAST
 from hearth.store.broker.valkey import ValkeyBroker
 from hearth.store.cache import connection
@@ -86,15 +87,12 @@ async def test_an_operator_command_returns_once_it_holds(cluster, worker, bob):
     await assert_only_bob_is_rejected(worker)
 
 
-async def test_a_new_card_is_in_every_leader_before_its_next_call(cluster, worker, bob):
-    await worker.call("get_channel", ANN, channel_id=TEXT)
-    other, own = cluster.leader, cluster.leader_of(BOB)
-    other.broker.muted = {BROADCAST.kind}
-    await other.network.subscriber.sync([BROADCAST])
+async def test_a_profile_change_revokes_nothing_even_with_a_card(cluster, worker, bob):
+    own = cluster.leader_of(BOB)
+    await own.runtime.load_users([BOB])
     async with own.network.revocation_barrier():
-        await own.runtime.save([replace(own.runtime.user(BOB), dm_card="new")])
-    await worker.call("trigger_typing_indicator", ANN, channel_id=TEXT)
-    assert other.runtime.user(BOB).dm_card == "new"
+        await own.runtime.save([replace(own.runtime.user(BOB), dm_card="hash", global_name="B")])
+        assert revocations.get() == []
 
 
 async def test_a_login_after_it_gets_no_ready(cluster, worker, bob):
