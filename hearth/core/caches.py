@@ -1,10 +1,12 @@
 """The bounded caches: one is limited by its number of entries, and one by their size.
 
-Use `functools.lru_cache` instead for the results of a pure function.
+For the results of a pure function, use `functools.lru_cache`, or `sized_lru_cache` if a member
+chooses their size.
 """
 
 from collections import OrderedDict
-from collections.abc import Hashable
+from collections.abc import Callable, Hashable
+from functools import lru_cache, update_wrapper
 from typing import Any, TypeVar
 
 K = TypeVar("K")
@@ -12,6 +14,32 @@ V = TypeVar("V")
 
 ENTRY_BYTES = 400
 """The memory that an entry of a `ByteCache` takes without its payload."""
+
+MAX_CACHED_BYTES = 16 << 20
+"""A `sized_lru_cache` is emptied whenever it has taken in this much."""
+
+
+def sized_lru_cache(max_entries: int, *, size: Callable[[Any, tuple[Any, ...]], int]):
+    """Like `lru_cache`, and as fast for a hit. `size` gets a new result, and its arguments."""
+
+    def decorate(function: Callable[..., V]):
+        added_bytes = 0
+
+        @lru_cache(max_entries)
+        def cached(*args: Hashable) -> V:
+            nonlocal added_bytes
+            result = function(*args)
+            entry_bytes = size(result, args)
+            added_bytes += entry_bytes
+            if added_bytes > MAX_CACHED_BYTES:
+                cached.cache_clear()
+                added_bytes = entry_bytes
+            return result
+
+        update_wrapper(cached, function)
+        return cached
+
+    return decorate
 
 
 class BoundedDict(OrderedDict[K, V]):

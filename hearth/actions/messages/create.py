@@ -26,7 +26,7 @@ from hearth.actions.messages.characters import resolve_character
 from hearth.actions.messages.components import require_bot_for_components
 from hearth.actions.messages.dice import count_roll, restore_roll_count
 from hearth.actions.messages.dm_access import open_dm_for_all
-from hearth.actions.messages.e2ee.checks import require_current_roster, require_unchanged_roster
+from hearth.actions.messages.e2ee.checks import check_ciphertext, require_unchanged_roster
 from hearth.actions.messages.expressions.emoji_access import with_usable_emojis
 from hearth.actions.messages.expressions.stickers import resolve_stickers
 from hearth.actions.messages.files.attachments import (
@@ -263,7 +263,7 @@ async def _compose(
         check_slow_mode(scope)
         scope.runtime.require_log_space()
     if body.ciphertext is not None:
-        await require_current_roster(scope, body.roster)
+        await check_ciphertext(scope, body.ciphertext, body.roster)
     character = None if body.character_id is None else await resolve_character(scope, body)
     if (forwarded := _forward_reference(body)) is not None:
         forward = await compose_forward(scope, body, forwarded)

@@ -18,7 +18,7 @@ from hearth.actions.messages.bridge import bridge_mark
 from hearth.actions.messages.components import require_bot_for_components
 from hearth.actions.messages.consumers.unread import catch_up
 from hearth.actions.messages.create import is_interactive, resolve_mentions, strip_content
-from hearth.actions.messages.e2ee.checks import require_current_roster, require_unchanged_roster
+from hearth.actions.messages.e2ee.checks import check_ciphertext, require_unchanged_roster
 from hearth.actions.messages.expressions.emoji_access import with_usable_emojis
 from hearth.actions.messages.expressions.stickers import resolve_stickers
 from hearth.actions.messages.files.attachments import (
@@ -118,7 +118,7 @@ async def compose_edit(
     if isinstance(body, MessageEdit) and body.ciphertext is not UNSET:
         if before.ciphertext is None:
             raise ApiError(NOT_ENCRYPTED)
-        await require_current_roster(scope, body.roster or None)
+        await check_ciphertext(scope, body.ciphertext, body.roster or None)
         values["ciphertext"] = body.ciphertext
     await localize_media(scope, body)
     is_writer = before.author_id == scope.caller.user_id or body.content is not UNSET

@@ -17,7 +17,7 @@ from hearth.actions.messages.bridge import has_consent, is_restricted_now, was_f
 from hearth.actions.messages.characters import resolve_character
 from hearth.actions.messages.consumers.unread import catch_up
 from hearth.actions.messages.create import write_message
-from hearth.actions.messages.e2ee.checks import is_encrypted, require_current_roster
+from hearth.actions.messages.e2ee.checks import check_ciphertext, is_encrypted
 from hearth.actions.messages.expressions.stickers import resolve_stickers
 from hearth.actions.messages.files.attachments import (
     attachment_rows,
@@ -313,7 +313,7 @@ def render_scheduled_message(runtime: Runtime, message: ScheduledMessage) -> Sch
 async def check_scheduled(scope: MessageScope, body: ScheduleCreate) -> ScheduledContent:
     """Return the files and stickers of a message that the caller can write in the channel."""
     if body.ciphertext is not None:
-        await require_current_roster(scope, body.roster)
+        await check_ciphertext(scope, body.ciphertext, body.roster)
     form = MessageCreateForm(attachments=body.attachments or UNSET, character_id=body.character_id)
     character = await resolve_character(scope, form)
     return ScheduledContent(

@@ -22,7 +22,7 @@ from hearth.core.batches import batched
 from hearth.core.guilds.models import Guild
 from hearth.core.ids import created_ms
 from hearth.core.messages.log import EntryKind
-from hearth.core.messages.models import USER_MESSAGE_TYPES, Message
+from hearth.core.messages.models import NOTIFYING_TYPES, Message
 from hearth.core.notifications.models import PERSISTENT_RULES
 from hearth.core.notifications.rules import (
     URGENT_RULES,
@@ -192,7 +192,7 @@ class NotificationFanout:
         async for messages in iter_messages(self._runtime, rows):
             for message in messages:
                 id = await self._runtime.aggregate_id_of(message.channel_id)
-                if id is not None and message.type in USER_MESSAGE_TYPES:
+                if id is not None and message.type in NOTIFYING_TYPES:
                     found.setdefault(id, []).append((message, rows[message.channel_id, message.id]))
         return found
 

@@ -54,7 +54,7 @@ from hearth.core.commits import Commit
 from hearth.core.community.scheduled_events.events import EventReminder
 from hearth.core.ids import created_ms
 from hearth.core.messages.events import MessageAck
-from hearth.core.messages.models import USER_MESSAGE_TYPES, Message
+from hearth.core.messages.models import NOTIFYING_TYPES, Message
 from hearth.core.messages.saved.events import MessageReminderDue
 from hearth.core.messages.saved.models import MAX_SUMMARY_LENGTH
 from hearth.core.messages.scheduled.events import ScheduledMessageRefused
@@ -232,7 +232,7 @@ class Notifier:
     async def _load_post(self, decision: Decision) -> NotifiablePost | None:
         message = await try_fetch_message(self.runtime, decision.channel_id, decision.message_id)
         snapshot = (await self._get_aggregate(decision.guild_id or decision.channel_id)).snapshot
-        if message is None or snapshot is None or message.type not in USER_MESSAGE_TYPES:
+        if message is None or snapshot is None or message.type not in NOTIFYING_TYPES:
             return None
         return await self.evaluator.build_post(snapshot, message)
 

@@ -87,7 +87,7 @@ async def publish_dm_card(scope: HumanScope, body: DmCardCreate) -> DmKeysObject
     await runtime.commit(
         scope.aggregate,
         save=[replace(runtime.user(user_id), dm_card=row.hash)],
-        delete=select_obsolete_files(await runtime.metadata.dm_key_files(user_id)),
+        delete=select_obsolete_files(cards, await runtime.metadata.dm_key_files(user_id)),
         events=[DmKeysUpdate(user_id, row.hash), event],
         store_only=[row, keyring, contacts, event.row],
     )

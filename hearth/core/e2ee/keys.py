@@ -1,7 +1,7 @@
 """Users' cards, and the key files that the server stores for them but can't open."""
 
 from base64 import b64decode, b64encode
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from typing import Annotated
 
 from msgspec import Meta, Struct
@@ -18,7 +18,10 @@ MAX_KEY_FILE_BYTES = 64 << 10
 MAX_CONTACTS_BYTES = 1 << 20
 
 MAX_RETIRED_BYTES = 4 << 20
-"""The total size of the files of a user's retired cards."""
+"""The total size of the files of a user's retired cards, apart from the lasting keyrings."""
+
+LASTING_KEYRINGS = 100
+"""The keyrings of this many first cards are never deleted. Only abuse makes more cards."""
 
 _KEY_BYTES = 32
 _CURVE_PRIME = 2**255 - 19
@@ -125,15 +128,18 @@ def is_valid_recipient(recipient: str) -> bool:
     return True
 
 
-def select_obsolete_files(retired: Iterable[DmKeyFile]) -> list[DmKeyFile]:
+def select_obsolete_files(cards: Sequence[DmCard], retired: Iterable[DmKeyFile]) -> list[DmKeyFile]:
     """Return the files of retired cards that must go: passkeys' copies, and any excess.
 
     Refusing a new card instead could leave a stolen key current. The largest files go first, and
     a real keyring is among the smallest.
     """
+    lasting = {(card.hash, KEYRING) for card in cards[:LASTING_KEYRINGS]}
     obsolete: list[DmKeyFile] = []
     kept_bytes = 0
     for file in sorted(retired, key=lambda file: len(file.data)):
+        if (file.card, file.name) in lasting:
+            continue
         if file.passkey_id is None and kept_bytes + len(file.data) <= MAX_RETIRED_BYTES:
             kept_bytes += len(file.data)
         else:

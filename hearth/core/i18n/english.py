@@ -321,6 +321,7 @@ ENGLISH: Final = Translations(
         spoiler="(spoiler)",
         age_restricted="Message in an age-restricted channel",
         encrypted_message="New message",
+        encryption_request="Asked to encrypt this conversation",
         voice_message="Voice message",
         sticker="Sticker: {name}",
         images=Plural({"one": "Picture", "other": "{count} pictures"}),

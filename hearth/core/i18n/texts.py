@@ -89,6 +89,7 @@ class NotificationTexts(Struct, frozen=True, gc=False, kw_only=True):
     """The formats of a timestamp in a message, for `strftime`."""
     age_restricted: str
     encrypted_message: str
+    encryption_request: str
     voice_message: str
     sticker: str
     images: Plural

@@ -11,6 +11,9 @@ BOT_MESSAGE_LENGTH = 2000
 MAX_MESSAGE_LENGTH = 16_000
 """The highest value of `limits.message_length`."""
 
+ENVELOPE_BYTES = 16 << 10
+"""A ciphertext's room for its readers, its signature and the entries of ten files."""
+
 
 class ContentLimits(Struct, frozen=True, kw_only=True):
     """Characters per user message, and expressions per guild. `emojis` is per kind of emoji."""
@@ -24,6 +27,11 @@ class ContentLimits(Struct, frozen=True, kw_only=True):
     def import_length(self) -> int:
         """The length at which imports cut text. Discord's messages always fit."""
         return max(self.message_length, ContentLimits().message_length)
+
+    @property
+    def ciphertext_bytes(self) -> int:
+        """The size limit of an encrypted message, so that it costs about as much as a plain one."""
+        return 4 * self.import_length + ENVELOPE_BYTES
 
     def check_message(
         self, author: Principal, content: object, previous: str = "", path: tuple[str, ...] = ()

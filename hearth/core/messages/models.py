@@ -21,6 +21,7 @@ from hearth.core.bots.interactions.message_metadata import (
     MetadataObject,
     metadata_object,
 )
+from hearth.core.caches import sized_lru_cache
 from hearth.core.e2ee.ciphertext import (
     MAX_OPAQUE_ATTACHMENTS,
     PLACEHOLDER,
@@ -120,6 +121,9 @@ USER_MESSAGE_TYPES = frozenset(
 
 UNDELETABLE_TYPES = frozenset({*range(1, 6), MessageType.THREAD_STARTER_MESSAGE})
 """System messages that cannot be deleted (reference, "Message types")."""
+
+NOTIFYING_TYPES = USER_MESSAGE_TYPES | {MessageType.ENCRYPTION_REQUESTED}
+"""Types that cause pushes and emails, and that count as mentions in a DM."""
 
 _BARE_REFERENCE_TYPES = frozenset(
     {
@@ -577,7 +581,7 @@ def add_forwarded_mentions(rendered: MessageObject, users: Iterable[User]) -> No
         snapshot.message.mentions = [user_json(user) for user in users]
 
 
-@lru_cache(4096)
+@sized_lru_cache(4096, size=lambda json, _: len(json))
 def message_json(message: Message, author: User) -> MessageObject:
     """Return a message without mentions, reply and files as cached JSON.
 

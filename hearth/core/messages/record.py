@@ -16,12 +16,12 @@ dependency for a negligible gain.
 """
 
 import struct
-from functools import lru_cache
 from zlib import crc32
 
 import msgspec
 from msgspec.structs import replace
 
+from hearth.core.caches import sized_lru_cache
 from hearth.core.ids import CORRECTIONS, clock_shift_ms, created_ms, raw_ms
 from hearth.core.messages.models import Message
 
@@ -66,7 +66,7 @@ def encode_record(message: Message) -> bytes:
     return _PREFIXES[omitted] + _encode(message)[_ARRAY_HEADER.size : -omitted or None]
 
 
-@lru_cache(2048)
+@sized_lru_cache(2048, size=lambda _, args: len(args[0]))
 def decode_record(record: bytes) -> Message:
     """Decode a record, or raise `CorruptRecordError`.
 
@@ -99,7 +99,7 @@ def has_valid_checksum(key: bytes, stored: bytes) -> bool:
     return len(key) == _key.size
 
 
-@lru_cache(2048)
+@sized_lru_cache(2048, size=lambda record, _: len(record))
 def verify_checksum(key: bytes, stored: bytes) -> bytes:
     """Verify a stored value and return its record, or raise `CorruptRecordError`.
 

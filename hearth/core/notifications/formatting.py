@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from hearth.core.i18n.texts import NotificationTexts, Translations, pluralize
 from hearth.core.messages.embeds import decode_embeds
 from hearth.core.messages.files.attachments import Attachment
-from hearth.core.messages.models import Message, MessageFlag
+from hearth.core.messages.models import Message, MessageFlag, MessageType
 from hearth.core.notifications.push.ports import Notification
 from hearth.core.text.markdown import MarkdownToken, outside_spoilers, parse
 from hearth.core.text.message_parts import display_text
@@ -225,6 +225,8 @@ def render_plain_text(
 
     if message.ciphertext is not None:
         return strings.encrypted_message
+    if message.type == MessageType.ENCRYPTION_REQUESTED:
+        return strings.encryption_request
 
     def line(source: str) -> str:
         tokens = islice(outside_spoilers(parse(source)), 2 * MAX_BODY_LENGTH)

@@ -11,6 +11,9 @@ from hearth.store.messages.writer import BatchOutcome
 MAX_ENTRIES = 4_096
 """Maximum entries that are kept. Consumers read once a second."""
 
+MAX_CACHED_RECORD_BYTES = 4 << 10
+"""Consumers read larger records from the log."""
+
 TTL_S = 60.0
 """The cache is emptied this long after its first entry, so that an idle server holds none."""
 
@@ -35,8 +38,9 @@ class JournalCache:
             if error is None:
                 done.append((int(entry.kind), entry.channel_id, entry.id))
                 keys.append(key := message_key.pack(entry.channel_id, entry.id))
-                if entry.kind is EntryKind.CREATE and entry.value is not None:
-                    records[key] = entry.value
+                record = entry.value if entry.kind is EntryKind.CREATE else None
+                if record is not None and len(record) <= MAX_CACHED_RECORD_BYTES:
+                    records[key] = record
                 else:
                     records.pop(key, None)
             if entry.row and done:

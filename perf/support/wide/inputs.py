@@ -92,6 +92,7 @@ add("update_message of a long page", PAGE_EDIT | {"content": Text(4000)}, messag
 add("list_page_versions of a full history", message_id="{long_page}")
 add("list_pages of many", given="many_pages")
 add("get_dm_keys of large files", given="many_key_files")
+add("list_messages with long ciphertexts", query={"limit": 100}, channel_id="{long_ciphertexts}")
 add("list_rosters of a long conversation", channel_id="{long_conversation}")
 add(
     "create_message with a long ciphertext",

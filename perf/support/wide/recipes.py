@@ -1,9 +1,9 @@
 """Further kinds of objects for the placeholders of cases."""
 
+from functools import partial
 from typing import Any
 
-from hearth.actions.messages.e2ee.rosters import ROSTER_RATE
-from hearth.core.e2ee.ciphertext import MAX_CIPHERTEXT_BYTES
+from hearth.actions.messages.e2ee.checks import ROSTER_RATE
 from hearth.core.e2ee.keys import MAX_CONTACTS_BYTES, MAX_RETIRED_BYTES
 from hearth.core.e2ee.signed import signed_hash
 from hearth.core.messages.limits import ContentLimits
@@ -89,8 +89,18 @@ async def long_conversation(tenant: Tenant) -> Any:
         roster = sign_roster(keys, id, [keys], start=start, previous=latest)
         await tenant.call("create_roster", {"roster": roster}, channel_id=id)
         latest = signed_hash(roster)
-    ciphertext = encrypt("x" * (MAX_CIPHERTEXT_BYTES - 1000), [keys])
+    ciphertext = encrypt("x" * (ContentLimits().ciphertext_bytes - 1000), [keys])
     return {"id": id, "roster": latest, "ciphertext": ciphertext}
+
+
+async def long_ciphertexts(tenant: Tenant) -> int:
+    """Return an encrypted group whose newest page has the largest ciphertexts, and quotes more."""
+    group = await long_conversation(tenant)
+    body = {"content": "", "roster": group["roster"], "ciphertext": group["ciphertext"]}
+    send = partial(tenant.call, "create_message", channel_id=group["id"])
+    for quoted in [await send(body) for _ in range(100)]:
+        await send(body | {"message_reference": {"message_id": quoted["id"]}})
+    return group["id"]
 
 
 async def repeating_event(tenant: Tenant) -> Any:
@@ -103,6 +113,7 @@ WIDE_RECIPES = {
     "repeating_event": repeating_event,
     "long_page": long_page,
     "many_pages": many_pages,
+    "long_ciphertexts": long_ciphertexts,
     "long_conversation": long_conversation,
     "many_key_files": many_key_files,
     **GROWTH_RECIPES,

@@ -158,8 +158,18 @@ async def test_limits_delay_a_new_card_but_never_prevent_it(app, dan, monkeypatc
 
     files = await app.leader.metadata.dm_key_files(int(keys.user))
     assert sum(file.name == "keyring" for file in files) == NEW_CARD_RATE.limit + 1
-    assert sum(len(file.data) == 900 for file in files) == 1
+    assert sum(len(file.data) == 900 for file in files) == 2
     assert len(await load_files(app, dan, first)) == 2
+
+
+async def test_later_cards_cannot_push_out_an_early_keyring(app, dan, monkeypatch):
+    monkeypatch.setattr(key_rules, "MAX_RETIRED_BYTES", 0)
+    monkeypatch.setattr(key_rules, "LASTING_KEYRINGS", 2)
+    cards = [await publish_card(app, dan)]
+    for _ in range(3):
+        cards.append(await publish_card(app, dan, cards[-1]))
+    kept = [sorted(await load_files(app, dan, keys)) for keys in cards]
+    assert kept == [["keyring"], ["keyring"], [], ["contacts", "keyring"]]
 
 
 async def test_a_key_file_takes_only_its_next_version(app, dan):

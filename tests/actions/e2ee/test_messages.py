@@ -14,7 +14,7 @@ from hearth.actions.messages.render import try_fetch_message
 from hearth.actions.messages.scheduled import send_due_messages
 from hearth.actions.operator.export_contents import write_export
 from hearth.core.e2ee import allowlist
-from hearth.core.e2ee.ciphertext import MAX_CIPHERTEXT_BYTES, PLACEHOLDER
+from hearth.core.e2ee.ciphertext import PLACEHOLDER
 from hearth.core.errors import (
     CANNOT_MESSAGE_USER,
     ENCRYPTED_ONLY,
@@ -28,10 +28,11 @@ from hearth.core.serialization import timestamp
 from hearth.net.outbound.push.payload import build_web_push_payload
 from tests.support.actions.app import ANN, BOB, TEXT
 from tests.support.actions.conversations import Conversation, dm, encrypt, plain
+from tests.support.actions.digests import DigestEnv, post
 from tests.support.actions.push import DeviceEnv, phones
 from tests.support.e2ee import Keys, base64, pyrage
 
-__all__ = ["dm", "phones", "plain"]
+__all__ = ["dm", "phones", "plain", "post"]
 
 HOUR_S = 3600
 
@@ -76,16 +77,26 @@ async def test_a_block_holds(dm: Conversation) -> None:
     await dm.refused(CANNOT_MESSAGE_USER, "create_message", ANN, dm.seal())
 
 
-async def test_only_a_bounded_age_file_passes(dm: Conversation) -> None:
+async def test_only_an_age_file_passes(dm: Conversation) -> None:
     readers = [Keys(ANN) for _ in range(11)]
     for ciphertext in (
         base64(b"plain words"),
         base64(pyrage.passphrase.encrypt(b"hi", "pass")[:200]),
         encrypt("hi", readers),
-        encrypt("x" * MAX_CIPHERTEXT_BYTES, readers[:1]),
     ):
         await dm.refused(INVALID_FORM, "create_message", ANN, dm.seal(ciphertext=ciphertext))
-    await dm.send(ciphertext=encrypt("x" * (MAX_CIPHERTEXT_BYTES - 2000), readers[:10]))
+    await dm.send(ciphertext=encrypt("hi", readers[:10]))
+
+
+async def test_a_ciphertexts_size_follows_the_length_of_messages(dm: Conversation) -> None:
+    id = int((await dm.send(text="😀" * 4000 + "x" * 15_000))["id"])
+    body = dm.seal("😀" * 16_000)
+    await dm.refused(INVALID_FORM, "create_message", ANN, body)
+    await dm.refused(INVALID_FORM, "update_message", ANN, body, message_id=id)
+    await dm.refused(INVALID_FORM, "schedule_message", ANN, scheduling(dm, **body))
+    for leader in dm.app.leaders:
+        leader.settings.limits = replace(leader.settings.limits, message_length=16_000)
+    await dm.call("create_message", ANN, body)
 
 
 async def test_a_plain_channel_refuses_a_ciphertext(plain: Conversation) -> None:
@@ -218,6 +229,25 @@ async def test_a_push_has_a_placeholder_for_the_device(dm: Conversation, phones:
     data = {"kind": "dm", "encrypted": True, "placeholder": "New message"}
     assert push["notification"]["data"] == data
     assert b"encrypted" not in build_web_push_payload(notice, "", 3000, text=False)
+
+
+async def test_an_email_has_no_text(dm: Conversation, post: DigestEnv) -> None:
+    sent = await dm.send()
+    [(to, text)] = await post.later(20)
+    assert (to, "ann: New message" in text, "1 direct message" in text) == ("bob", True, True)
+    assert f"{dm.id}/{sent['id']}" in text
+
+
+async def test_a_request_for_encryption_notifies(plain: Conversation, phones: DeviceEnv) -> None:
+    await plain.call("request_encryption")
+    [(to, notice)] = await phones.notices(later_s=60)
+    assert (to, notice.body) == (BOB, "Asked to encrypt this conversation")
+
+
+async def test_a_request_for_encryption_is_emailed(plain: Conversation, post: DigestEnv) -> None:
+    await plain.call("request_encryption")
+    [(to, text)] = await post.later(20)
+    assert (to, "ann: Asked to encrypt this conversation" in text) == ("bob", True)
 
 
 async def test_an_export_has_own_messages_as_age_files(dm: Conversation, tmp_path: Path) -> None:

@@ -6,11 +6,12 @@ from typing import Any
 import pytest
 
 from hearth.actions.messages import create
-from hearth.actions.messages.e2ee import rosters
+from hearth.actions.messages.e2ee import checks, rosters
 from hearth.actions.operator.account_deletion import finish_deletions
 from hearth.core import errors
 from hearth.core.e2ee.signed import signed_hash
 from hearth.core.errors import ENCRYPTED_ONLY, INVALID_FORM, KEYS_CHANGED, ApiError
+from hearth.core.rate_limits import Rate
 from hearth.core.voice.encryption import encryption_mode
 from tests.support.actions.account_deletion import operate
 from tests.support.actions.app import ANN, BOB, CAT, TEXT, AppHarness
@@ -58,6 +59,7 @@ async def test_a_roster_must_be_the_callers_for_this_channel(dm: Conversation) -
         sign_roster(dm.keys[ANN], TEXT, members, previous=dm.latest),
         dm.roster(added=[str(CAT)]),
         dm.roster(start="-1"),
+        dm.roster(at=[[]] * 100),
         dm.sign(ANN, "hi"),
     ):
         await dm.refused(INVALID_FORM, "create_roster", ANN, {"roster": roster})
@@ -192,6 +194,29 @@ async def test_a_member_joins_together_with_a_roster(group: Conversation) -> Non
     await group.send(CAT)
 
 
+async def test_only_chosen_rosters_use_up_an_allowance_and_only_the_signers(
+    group: Conversation, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(checks, "ROSTER_RATE", Rate(1, per=86_400))
+    await group.post_roster(ANN)
+    await group.refused(errors.RATE_LIMITED, "create_roster", ANN, {"roster": group.roster()})
+    await group.post_roster(BOB)
+    await group.publish(BOB)
+    await group.post_roster(ANN)
+    await group.call("delete_group_dm_user", CAT, user_id=CAT)
+    await group.post_roster(ANN, user_ids=[ANN, BOB])
+    addition = {"roster": group.roster(added=[str(CAT)])}
+    await group.refused(errors.RATE_LIMITED, "add_group_dm_user", ANN, addition, user_id=CAT)
+
+
+async def test_only_the_newest_rosters_are_listed(
+    dm: Conversation, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(rosters, "MAX_LISTED_ROSTERS", 2)
+    newest = [await dm.post_roster(), await dm.post_roster()]
+    assert (await dm.call("list_rosters"))["rosters"] == newest
+
+
 async def test_adding_a_person_never_makes_a_plain_group(plain: Conversation) -> None:
     plain.keys[CAT] = Keys(CAT)
     body = {"roster": plain.roster(user_ids=[ANN, BOB, CAT], added=[str(CAT)])}
@@ -210,5 +235,5 @@ async def test_a_group_outlives_an_account_and_takes_its_rosters_along(group: Co
     assert await group.messages() == []
     for user_id in group.user_ids:
         await group.call("delete_channel", user_id)
-    assert await group.app.leader.metadata.rosters(group.id) == []
+    assert await group.app.leader.metadata.rosters(group.id, 1) == []
     group.app.leader_of(group.id).evict([group.id])  # It is gone from SQL.

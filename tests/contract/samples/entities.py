@@ -900,7 +900,7 @@ async def stored_entities(directory: SqlMetadataStore) -> list[Struct]:
     found += [*await directory.guild_invites(GUILD), *await stored_welcomes(directory)]
     for private in await directory.open_dms(ANN):
         found += [private.channel, *private.recipients]
-        found += await directory.rosters(private.channel.id)
+        found += await directory.rosters(private.channel.id, 10)
     found += [*await directory.operator_log(10), *await directory.alerts()]
     found += await directory.kept_restrictions([kept_restriction.id])
     found += [

@@ -24,6 +24,7 @@ UNTRIED = {
     ),
     r"imports.convert_messages _build_character .*": "It shortens an imported name.",
     r"users.dm_keys .*": "`test_keys.py` tries it, with its refusal.",
+    r"messages.e2ee.* MAX_\w*ROSTER\w*": "`e2ee/test_rosters.py` reaches it.",
     r".* MAX_OPAQUE_ATTACHMENTS": "`e2ee/test_files.py` tries it, with its refusal.",
     r"threads.contact .*": "`test_contact.py` tries it, with its refusal.",
     r".* MAX_GUEST_PAGES": "It ends the reading of more pages, and rejects nothing.",

@@ -21,7 +21,7 @@ from hearth.core.commits import Entity
 from hearth.core.imports.bridge.models import INBOUND
 from hearth.core.messages.log import EntryKind, JournalRow
 from hearth.core.messages.mentions import Mention
-from hearth.core.messages.models import USER_MESSAGE_TYPES, Message, MessageType
+from hearth.core.messages.models import NOTIFYING_TYPES, Message, MessageType
 from hearth.core.notifications.keywords import KeywordIndex
 from hearth.core.notifications.rules import keyword_text
 from hearth.core.ports.errors import StorageError
@@ -124,13 +124,13 @@ async def derive(runtime: Runtime, rows: list[JournalRow]) -> tuple[list[Entity]
             if key in created and marks_read and message.type != MessageType.POLL_RESULT:
                 read[message.author_id, channel_id] = message.id
             targets = message.mentions + message.mention_roles
-            is_written = message.type in USER_MESSAGE_TYPES
+            notifies = message.type in NOTIFYING_TYPES
             # Each message in a DM counts as a mention of everyone in it.
             if message.mention_everyone or (
-                is_written and aggregate_id == channel_id and await runtime.is_dm(channel_id)
+                notifies and aggregate_id == channel_id and await runtime.is_dm(channel_id)
             ):
                 targets += (aggregate_id,)
-            if is_written and keywords:
+            if notifies and keywords:
                 targets += await _keyword_targets(runtime, keywords, aggregate_id, message)
             if targets:
                 save += [

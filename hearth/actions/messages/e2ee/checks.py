@@ -6,8 +6,15 @@ from collections.abc import Collection
 from hearth.core.e2ee.rosters import Roster, StoredRoster
 from hearth.core.e2ee.signed import Card, verify_signed
 from hearth.core.errors import KEYS_CHANGED, NOT_ENCRYPTED, ApiError, invalid_form
+from hearth.core.rate_limits import Rate
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import ChannelScope
+
+ROSTER_RATE = Rate(100, per=86_400)
+"""A member's rosters in one conversation, without those that a departure or a new card forces."""
+
+MAX_ROSTER_CONTAINERS = 100
+"""As in `signed.ts`. Deep nesting could parse once, and then overflow the stack in each send."""
 
 
 async def is_encrypted(runtime: Runtime, channel_id: int) -> bool:
@@ -23,10 +30,14 @@ async def load_cards(runtime: Runtime, user_ids: Collection[int]) -> dict[int, C
     return {id: rows[id].card if id in rows else None for id in user_ids}
 
 
-async def require_current_roster(scope: ChannelScope, roster_hash: str | None) -> None:
-    """Raise unless a ciphertext for this roster reaches all recipients, and no retired card."""
+async def check_ciphertext(scope: ChannelScope, ciphertext: bytes, roster_hash: str | None) -> None:
+    """Raise unless a ciphertext fits, and its roster has all recipients and no retired card."""
     if scope.channel.roster is None:
         raise ApiError(NOT_ENCRYPTED)
+    max_bytes = scope.runtime.settings.limits.ciphertext_bytes
+    if len(ciphertext) > max_bytes:
+        text = f"Must be {max_bytes} or fewer in length."
+        raise invalid_form((("ciphertext",), "BASE_TYPE_MAX_LENGTH", text))
     latest, cards = await asyncio.gather(
         scope.runtime.metadata.latest_roster(scope.channel.id),
         load_cards(scope.runtime, list(scope.snapshot.recipients)),
@@ -58,6 +69,8 @@ async def verify_roster(
     roster = verify_signed(text, Roster, channel_id=channel_id, user_id=caller_id)
     if roster is None:
         raise _invalid_roster("Must be a roster that you have signed for this channel.")
+    if text.count("[") + text.count("{") > MAX_ROSTER_CONTAINERS:
+        raise _invalid_roster("Has too many arrays and objects.")
     if not set(roster.added) <= {card.user for card in roster.members}:
         raise _invalid_roster("Each added user must be a member.")
     user_ids = list(scope.snapshot.recipients)
@@ -73,6 +86,8 @@ async def verify_roster(
     own_card = cards[caller_id]
     if own_card is None or own_card.key != roster.key:
         raise ApiError(KEYS_CHANGED)
+    if roster.added or (latest is not None and latest.parse().has_members(roster.members)):
+        scope.rate_limit("rosters", ROSTER_RATE)
     position = 1 if latest is None else latest.position + 1
     return StoredRoster(channel_id=channel_id, position=position, text=text)
 

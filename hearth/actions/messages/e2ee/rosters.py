@@ -20,8 +20,8 @@ from hearth.runtime.scopes import MessageScope
 
 RECENT_MESSAGES = 50
 
-ROSTER_RATE = Rate(100, per=86_400)
-"""A member's rosters in one conversation. They stay forever, and every reader verifies them."""
+MAX_LISTED_ROSTERS = 500
+"""Every reader verifies these. Without older ones, a client flags more, and trusts nobody new."""
 
 REQUEST_RATE = Rate(3, per=86_400)
 """A member's encryption requests in one conversation, including deleted ones."""
@@ -39,8 +39,8 @@ class ConversationScope(MessageScope):
 
 @operation("GET", "/channels/{channel_id}/rosters", rate=Rate(30, per=10), extension=True)
 async def list_rosters(scope: ConversationScope) -> RostersObject:
-    """List a DM's rosters, and its recipients with their current cards."""
-    rosters = await scope.runtime.metadata.rosters(scope.channel.id)
+    """List a DM's newest 500 rosters, and its recipients with their current cards."""
+    rosters = await scope.runtime.metadata.rosters(scope.channel.id, MAX_LISTED_ROSTERS)
     # A member who was added meanwhile must not look like one who has left the newest roster.
     scope.authorize()
     cards = await load_cards(scope.runtime, list(scope.snapshot.recipients))
@@ -64,7 +64,6 @@ async def create_roster(scope: ConversationScope, body: RosterCreate) -> None:
     if is_first:
         _require_encryptable(scope)
     roster = await verify_roster(scope, body.roster)
-    scope.rate_limit("rosters", ROSTER_RATE)
     if is_first:
         await _start_encryption(scope, roster)
     else:

@@ -100,11 +100,11 @@ class DmQueries(BaseQueries):
         """Return the ID of the DM with this `dm_pair_key`."""
         return await self._value("SELECT id FROM channels WHERE pair = ?", pair)
 
-    async def rosters(self, channel_id: int) -> list[StoredRoster]:
-        """Return a DM's rosters, oldest first."""
-        return await self._many(ROSTERS, "WHERE channel_id = ? ORDER BY position", channel_id)
+    async def rosters(self, channel_id: int, limit: int) -> list[StoredRoster]:
+        """Return a DM's newest rosters, oldest first."""
+        clause = "WHERE channel_id = ? ORDER BY position DESC LIMIT ?"
+        return (await self._few(ROSTERS, clause, channel_id, limit))[::-1]
 
     async def latest_roster(self, channel_id: int) -> StoredRoster | None:
         """Return a DM's newest roster."""
-        clause = "WHERE channel_id = ? ORDER BY position DESC LIMIT 1"
-        return next(iter(await self._few(ROSTERS, clause, channel_id)), None)
+        return next(iter(await self.rosters(channel_id, 1)), None)

@@ -32,3 +32,12 @@ test.each<[string, string, object, number]>([
   expect(unreadRows.reduce((total, channel) => total + mentionsIn(channel), 0)).toBe(expected);
   expect([dmCount(), homeCount()]).toEqual([2, expected + 2]);
 });
+
+test.each([
+  ["requested", 3],
+  ["started", 2],
+] as const)("a DM counts the notice that encryption was %s as the server does", (encryption, expected) => {
+  const id = String(BigInt(M3) + 1n);
+  receive("MESSAGE_CREATE", message(id, { channel_id: GROUP, guild_id: undefined, encryption }));
+  expect(dmCount()).toBe(expected);
+});

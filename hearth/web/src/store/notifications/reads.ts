@@ -169,7 +169,7 @@ export function names(message: Message): boolean {
   // A mention adds the person to a thread, which may arrive after the message.
   if (message.mentions.some((user) => user.id === myId()) || hasOwnKeyword(message)) return true;
   if (!channel || (isThread(channel) && !channel.member)) return false;
-  if (isPrivate(channel)) return isUserMessage(message) && !mutedChannel(channel);
+  if (isPrivate(channel)) return isUserMessage(message) && message.encryption !== "started" && !mutedChannel(channel);
   if (mutedGuild(channel.guild_id) || mutedChannel(channel)) return false;
   if (message.mention_everyone && !suppressed(channel.guild_id, "everyone")) return true;
   if (suppressed(channel.guild_id, "roles")) return false;
