@@ -185,9 +185,8 @@ FIELDS_LEFT_OUT = {
             attachments.duration_secs attachments.waveform""",
     },
     "The transport adds it in an encrypted conversation, from `core/e2ee/conversation.ts`.": {
-        "create_message update_message schedule_message update_scheduled_message": (
-            "ciphertext roster"
-        ),
+        "create_message": "roster",
+        "update_message schedule_message update_scheduled_message": "ciphertext roster",
     },
     "Only DMs can be encrypted.": {"create_thread": "message.ciphertext message.roster"},
     "A post starts with text and files. A poll can follow.": {"create_thread": "message.poll"},

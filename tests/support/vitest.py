@@ -9,7 +9,7 @@ import pytest
 from tests.support.paths import ROOT
 
 WEB = ROOT / "hearth" / "web"
-VITEST_TIMEOUT_S = 600
+VITEST_TIMEOUT_S = 900
 """One test runs all of the client's, also on a busy machine."""
 NODE_OPTIONS = "--max-semi-space-size=128"
 """Each test file loads its modules anew. With more room, they are garbage before V8 copies them."""

@@ -305,7 +305,7 @@ OUTLASTS_ACCOUNTS = {
     " bridged_channels feeds",
     "belongs to the operator": "operator_log alerts imports origins",
     "has no text of people": "imported_things objections retention_rules bridge_pairs receipts"
-    " bridge_titles owner_actions message_locations",
+    " bridge_titles owner_actions message_locations rosters",
 }
 """Why a table with text needs no foreign key that deletes its rows with an account."""
 

@@ -284,7 +284,8 @@ async def lone_group(tenant: Tenant) -> str:
 
 
 async def publish_own_card(tenant: Tenant) -> Keys:
-    keys = Keys(await tenant.id("user"))
+    # A fork with the same user must not replace the card that its parent has signed with.
+    keys = Keys(await tenant.id("user"), dm_key="sweep")
     previous = (await tenant.call("get_my_user")).get("dm_card")
     await tenant.call("publish_dm_card", keys.card_body() | PROOF | {"previous": previous})
     return keys

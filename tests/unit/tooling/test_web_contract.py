@@ -74,6 +74,8 @@ OPAQUE = [
     ("api/loadFile.ts", "GET {}"),
     ("actions/users/ownData.ts", "GET {}"),
     ("api/attachments.ts", "GET {}&quality=preview"),
+    ("api/attachments.ts", "GET {}&quality=preview"),
+    ("actions/e2ee/decryptFile.ts", "GET {}"),
     ("api/attachments.ts", "HEAD {}"),
     ("api/gifProvider.ts", "GET {}"),
     ("api/picture.ts", "GET {}"),
