@@ -252,7 +252,9 @@ test("a scheduled message is signed for its time, and again when that changes", 
   const [one] = await request<[ScheduledMessage]>("GET", "/users/@me/scheduled-messages");
   expect(one.content).toBe("marked");
   await reschedule(one, { atMs: 7000 });
-  expect(await received()).toMatchObject({ id: writes[0]?.body.nonce, at: 7000, content: "marked" });
+  expect(await received()).toMatchObject({ id: writes[0]?.body.nonce, at: 7000, content: "marked", revision: 0 });
+  await reschedule(one, { content: "marked again" });
+  expect(await received()).toMatchObject({ content: "marked again", revision: 1 });
   expect(JSON.stringify(writes)).not.toContain("marked");
 });
 

@@ -74,13 +74,15 @@ function draftOf(
   const earlier = original.sealed.body;
   // Nobody has received a scheduled message yet, so it goes to today's readers.
   const roster = isScheduled ? undefined : earlier.roster;
+  // Readers see a later revision as "edited", which another time alone doesn't deserve.
+  const isOnlyMoved = isScheduled && content === undefined && !body.attachments;
   return {
     ...earlier,
     at: due ?? earlier.at,
     content: content ?? earlier.content,
     files,
     roster,
-    revision: earlier.revision + 1,
+    revision: isOnlyMoved ? earlier.revision : earlier.revision + 1,
   };
 }
 
