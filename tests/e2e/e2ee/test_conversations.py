@@ -117,10 +117,20 @@ async def test_a_changed_key_holds_the_draft_and_the_old_key_reopens_the_history
     await ann.page.locator("[data-composer]").fill("is that you?")
     await expect(ann.page.get_by_text("has a new DM key")).to_be_visible()
     await eye.look(ann.page, "changed key")
-    await button(ann.page, "Compare").tap()
+    await button(ann.page, "Send").tap()
+    toast = await ann.page.get_by_text("See the notice above").bounding_box()
+    question = await ann.page.get_by_text("has a new DM key").bounding_box()
+    assert toast is not None
+    assert question is not None
+    assert toast["y"] + toast["height"] <= question["y"]
     await button(bob.page, "Encryption details").click()
     own_code = await bob.page.get_by_role("definition").last.inner_text()
     await bob.page.keyboard.press("Escape")
+    await button(ann.page, "Encryption details").tap()
+    await expect(ann.page.get_by_role("definition").first).to_have_text(own_code)
+    await expect(ann.page.get_by_role("dialog")).to_contain_text("has a new DM key")
+    await button(ann.page.get_by_role("dialog"), "Close").tap()
+    await button(ann.page, "Compare").tap()
     await expect(ann.page.get_by_role("definition")).to_have_text(own_code)
     await eye.look(ann.page, "compare")
     await button(ann.page.get_by_role("dialog"), "Continue").tap()

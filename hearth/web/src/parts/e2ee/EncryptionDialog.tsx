@@ -1,6 +1,6 @@
 // The dialog behind the lock: it encrypts a plain conversation, or shows an encrypted one's safety codes.
 import { createSignal, type JSX, Show } from "solid-js";
-import { encryptConversation, requestEncryption } from "../../actions/e2ee/conversations.ts";
+import { encryptConversation, recheck, requestEncryption } from "../../actions/e2ee/conversations.ts";
 import { syncKeys } from "../../actions/e2ee/session.ts";
 import type { Id } from "../../core/api/types.ts";
 import { acceptedCard } from "../../core/e2ee/contacts.ts";
@@ -9,7 +9,7 @@ import { e2ee } from "../../i18n/e2ee.ts";
 import { e2eeDialogs as text } from "../../i18n/e2eeDialogs.ts";
 import { language } from "../../i18n/index.ts";
 import { hasCurrentKey } from "../../store/e2ee/conversations.ts";
-import { isEncrypted, keyState } from "../../store/e2ee/keys.ts";
+import { isEncrypted, keyState, reviews } from "../../store/e2ee/keys.ts";
 import { channels } from "../../store/guilds/channels.ts";
 import { nameIn } from "../../store/guilds/guilds.ts";
 import { myId } from "../../store/users/session.ts";
@@ -83,10 +83,19 @@ function Encrypt(props: Props): JSX.Element {
 }
 
 function Details(props: Props): JSX.Element {
+  // No event announces a contact's new key.
+  void recheck(props.channelId).catch(() => {});
   const userIds = () => [...(channels[props.channelId]?.recipient_ids ?? []), myId()];
+  const changes = () => reviews[props.channelId]?.questions.filter(({ kind }) => kind === "changed") ?? [];
+  // The owner of a new key sees its code, so the accepted one would never match.
+  const cardOf = (user: Id) => {
+    const change = changes().find((question) => question.user === user);
+    return change && "card" in change ? change.card : acceptedCard(keyState().contacts, user);
+  };
   return (
     <Dialog title={text.details.title} intro={text.details.intro} onClose={props.onClose}>
-      <SafetyCodes people={userIds().map((user) => ({ user, card: acceptedCard(keyState().contacts, user) }))} />
+      <SafetyCodes people={userIds().map((user) => ({ user, card: cardOf(user) }))} />
+      <Questions channelId={props.channelId} questions={changes()} showsCodes />
       <p class="soft small">{text.details.limits}</p>
       <p class="soft small">{text.preview}</p>
     </Dialog>

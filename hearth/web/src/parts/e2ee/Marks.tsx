@@ -45,7 +45,7 @@ export function Flags(props: { message: Message }): JSX.Element {
   return (
     <>
       <Show when={!props.message.sealed}>
-        <span class={messageStyles.edited}>{text.flags.plain}</span>
+        <span class={`${messageStyles.edited} ${styles.plain}`}>{text.flags.plain}</span>
       </Show>
       <Show when={differingTime(props.message) !== undefined}>
         <span class={messageStyles.edited}>

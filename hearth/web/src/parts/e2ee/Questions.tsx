@@ -28,7 +28,15 @@ function sentence({ kind, user }: Question): JSX.Element {
   return kind === "own" || kind === "unlisted" ? text[kind] : text[kind]({ name: <bdi>{nameIn(undefined, user)}</bdi> });
 }
 
-export function Questions(props: { channelId: Id; questions: Question[]; onAccepted?: () => void }): JSX.Element {
+interface Props {
+  channelId: Id;
+  questions: Question[];
+  /** Whether the new keys' safety codes are already on screen. */
+  showsCodes?: boolean;
+  onAccepted?: () => void;
+}
+
+export function Questions(props: Props): JSX.Element {
   const { channelId, onAccepted } = props;
   const changed = () => props.questions.filter((question) => question.kind === "changed");
   const strangers = () => props.questions.filter((question) => question.kind === "added");
@@ -56,7 +64,7 @@ export function Questions(props: { channelId: Id; questions: Question[]; onAccep
         <div role="alert">
           <For each={props.questions}>{(question) => <p>{sentence(question)}</p>}</For>
         </div>
-        <Show when={changed().length}>
+        <Show when={changed().length && !props.showsCodes}>
           <Button onClick={compare}>{text.compare}</Button>
         </Show>
         <Show when={group()}>

@@ -13,8 +13,8 @@ import { KeyField } from "./KeyField.tsx";
 
 const text = dmKeys.save;
 
-export function SaveKeyDialog(props: { onDone?: () => void; onClose: () => void }): JSX.Element {
-  const { onDone } = props;
+export function SaveKeyDialog(props: { isQuiet?: boolean; onDone?: () => void; onClose: () => void }): JSX.Element {
+  const { isQuiet, onDone } = props;
   const [error, setError] = createSignal("");
   const download = () => {
     const file = new Blob([`${keyState().dmKey}\n`], { type: "text/plain" });
@@ -22,7 +22,7 @@ export function SaveKeyDialog(props: { onDone?: () => void; onClose: () => void 
   };
   const check = async (typed: string) => {
     if (!(await confirmSaved(typed))) return setError(text.wrong);
-    say(text.done);
+    if (!isQuiet) say(text.done);
     onDone?.();
   };
   return (

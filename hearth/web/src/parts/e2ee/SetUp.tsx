@@ -33,7 +33,8 @@ export function SetUpDialog(props: { onDone: () => void; onClose: () => void }):
       </Match>
       {/* Starting over shows its new key itself. */}
       <Match when={step() === "save" && ["", "setUp"].includes(keyDialog())}>
-        <SaveKeyDialog onClose={props.onClose} />
+        {/* In a conversation another step follows, whose text a toast would cover. */}
+        <SaveKeyDialog isQuiet={!keyDialog()} onClose={props.onClose} />
       </Match>
     </Switch>
   );
