@@ -60,7 +60,7 @@ async def test_a_request_leads_to_encryption_once_the_other_person_has_a_key(
     await expect(dialog).to_be_visible()
     await eye.look(ann.page, "encrypt")
     await button(dialog, "Encrypt").click()
-    await expect(ann.page.get_by_text("aren't encrypted until")).to_be_visible()
+    await expect(ann.page.get_by_text("Messages aren't encrypted yet")).to_be_visible()
     await expect(button(ann.page, "Encrypt conversation")).to_be_visible()
 
     await expect(button(bob.page, "Set up")).to_be_visible()

@@ -10,7 +10,7 @@ export const e2ee = texts("e2ee", {
   shortPlaceholder: "Encrypted message",
   requested: "{name} asked to encrypt this conversation.",
   started: "{name} encrypted this conversation.",
-  notYet: "Messages aren't encrypted until everyone has a DM key.",
+  notYet: "Messages aren't encrypted yet.",
   flags: {
     plain: "not encrypted",
     unaccepted: "signed with a key that you haven't accepted",
