@@ -1,6 +1,7 @@
 """The links of a message that get a preview."""
 
 import time
+from timeit import timeit
 
 import pytest
 
@@ -55,6 +56,6 @@ def test_the_number_of_previews_has_a_limit():
     "piece", ["[", "`", "``` `", "[a](http://(", "<http://", "http://a)", "||"]
 )
 def test_hostile_messages_are_read_quickly(piece: str):
-    begun = time.process_time()
-    find_preview_links((piece * 2000)[:2000])
-    assert time.process_time() - begun < 0.1
+    text = (piece * 2000)[:2000]
+    # timeit pauses the garbage collector, whose work depends on the earlier tests.
+    assert timeit(lambda: find_preview_links(text), timer=time.thread_time, number=1) < 0.1
