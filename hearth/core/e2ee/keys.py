@@ -5,8 +5,6 @@ from collections.abc import Iterable, Sequence
 from typing import Annotated
 
 from msgspec import Meta, Struct
-from nacl.bindings import crypto_core_ed25519_is_valid_point, crypto_scalarmult
-from nacl.exceptions import CryptoError
 
 from hearth.core.bech32 import decode_bech32
 from hearth.core.e2ee.signed import Card, Signed
@@ -108,6 +106,8 @@ class DmCardObject(Struct, gc=False, kw_only=True):
 
 def is_valid_signing_key(key: str) -> bool:
     """Return whether text is the canonical Base64 of an Ed25519 public key."""
+    from nacl.bindings import crypto_core_ed25519_is_valid_point
+
     try:
         point = b64decode(key, validate=True)
     except ValueError:
@@ -118,6 +118,9 @@ def is_valid_signing_key(key: str) -> bool:
 
 def is_valid_recipient(recipient: str) -> bool:
     """Return whether text is a canonical X25519 recipient to which age can encrypt."""
+    from nacl.bindings import crypto_scalarmult
+    from nacl.exceptions import CryptoError
+
     point = decode_bech32("age", recipient)
     if point is None or int.from_bytes(point, "little") >= _CURVE_PRIME:
         return False

@@ -7,8 +7,6 @@ from typing import TypeVar
 
 import msgspec
 from msgspec import Struct
-from nacl.exceptions import CryptoError
-from nacl.signing import VerifyKey
 
 
 class Card(Struct, frozen=True, gc=False, kw_only=True):
@@ -57,6 +55,10 @@ def verify_signed(text: str, kind: type[S], *, channel_id: int | None, user_id: 
 
     The caller must check that the key is the user's.
     """
+    # An idle server doesn't load PyNaCl.
+    from nacl.exceptions import CryptoError
+    from nacl.signing import VerifyKey
+
     try:
         line, signature, rest = text.split("\n")
         fields = parse_signed(line, kind)

@@ -10,8 +10,8 @@ from pathlib import Path
 from typing import Any, BinaryIO
 
 from hearth.core.backups.manifest import FileDigest
-from hearth.core.text.decoding import decode_text
 from hearth.core.bech32 import encode_bech32
+from hearth.core.text.decoding import decode_text
 from hearth.store.backups.errors import RepositoryError
 from hearth.store.filesystem import FileCopier, read_chunks
 from hearth.store.free_space import NO_SPACE_ERRNOS, disk_full_error

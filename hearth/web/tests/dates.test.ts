@@ -189,7 +189,8 @@ test("days are counted by the calendar, also when the clocks change", async () =
 test("only the time modules format dates, and only DateField asks for them", () => {
   const cwd = join(import.meta.dirname, "../src");
   // The first script only warms up Intl, and quiet hours compute the time in another zone.
-  const exclude = ["core/time/**", "**/*.test.ts", "gateway/bootstrap.ts", "core/notifications/quiet.ts"];
+  // The service worker has no catalogs, which the time modules need.
+  const exclude = ["core/time/**", "**/*.test.ts", "gateway/bootstrap.ts", "core/notifications/quiet.ts", "worker/e2ee.ts"];
   const own =
     /Intl\.RelativeTimeFormat|Intl\.DateTimeFormat\((?!\)\.resolved)|toLocale(Date|Time)String|Date\(.*\)\.toLocaleString|<(input|TextField)\b[^<]*type="(date|time|month|week)/;
   expect(globSync("**/*.{ts,tsx}", { cwd, exclude }).filter((path) => own.test(readFileSync(join(cwd, path), "utf8")))).toEqual(

@@ -19,6 +19,7 @@ ABOUT_MESSAGES = ("/messages", "/pins", "/attachments", "/typing")
 FORMS: Mapping[str, dict[str, Any]] = {
     "create_message": {"content": "hello"},
     "update_message": {"content": "hello"},
+    "create_roster": {"roster": "x"},
     "create_thread": {"name": "x"},
     "create_thread_from_message": {"name": "x"},
     "bulk_delete_messages": {"messages": ["1", "2"]},

@@ -125,6 +125,8 @@ async def test_a_guild_sanction_covers_every_operation(app: AppHarness, kind: st
     found = {
         op.name: await error_code(app, op, **place) for op in IN_PLACES if op.name not in allowed
     }
+    if kind in READ_ONLY:  # Only DMs can be encrypted.
+        assert found.pop("create_roster") == found.pop("request_encryption") == 50024
     assert {name: code for name, code in found.items() if code not in codes} == {}
     assert app.take_events() == []
 

@@ -88,6 +88,7 @@ EXEMPT = {
         "log": "level",
         "limits": "scale message_length emojis stickers sounds",
         "registration": "mode sso_only guests",
+        "dms": "allow_encryption",
         "communities": "creators",
         "applications": "creators per_person",
         "discovery": "enabled",

@@ -48,7 +48,7 @@ SHOWN = {
 
 OMITTED = {
     "Message": "channel_id type flags tts mention_everyone mentions mention_roles call interaction"
-    " forward moves public bridge keeps_unread roll roll_number",
+    " forward moves public bridge keeps_unread roll roll_number ciphertext",
     "SharedPage": "id role_ids version_id editor_ids widened_id",
     "MessageReference": "guild_id type",
     "PostedCharacter": "id avatar",

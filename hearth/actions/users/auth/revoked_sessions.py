@@ -25,7 +25,9 @@ REVOCATION_TTL_MS = 180 * 86_400_000
 """How long an ended session is remembered."""
 
 
-def revocation_rows(runtime: Runtime, tokens: Iterable[Token], *, erases_dm_key: bool) -> list[Entity]:
+def revocation_rows(
+    runtime: Runtime, tokens: Iterable[Token], *, erases_dm_key: bool
+) -> list[Entity]:
     """Return the rows that record these sessions as revoked."""
     kind = ERASED_LINK_KIND if erases_dm_key else REVOKED_LINK_KIND
     until_ms = runtime.wall_ms() + REVOCATION_TTL_MS

@@ -78,7 +78,11 @@ async def logout_auth_sessions(scope: HumanScope, body: AuthSessionsLogout) -> N
         if not is_proven and await _is_chasing_logins(scope, tokens, revoked):
             raise invalid_form((("password",), "BASE_TYPE_REQUIRED", "This field is required"))
         plan = await plan_revocation(
-            scope, Trigger.DEVICE_LOGOUT, sessions=revoked, is_proven=is_proven, erases_dm_key=body.erase_dm_key
+            scope,
+            Trigger.DEVICE_LOGOUT,
+            sessions=revoked,
+            is_proven=is_proven,
+            erases_dm_key=body.erase_dm_key,
         )
         plan.record(await build_security_event(scope, "logout_others"))
     await plan.commit()

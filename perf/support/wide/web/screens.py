@@ -138,6 +138,7 @@ SCREENS: dict[str, tuple[Step, ...]] = {
 
 LEFT_OUT = {
     "dialog attachments": "It shows one message.",
+    "dialog encryption": "It lists at most ten people.",
     "dialog webhook": "It shows one webhook.",
     "dialog channelStatus": "It has one field.",
     "dialog stage": "It has one field.",

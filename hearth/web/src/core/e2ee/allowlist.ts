@@ -96,7 +96,9 @@ function channelsIn(value: unknown, isChannel = false): Id[] {
   if (typeof value !== "object" || value === null) return [];
   if (value instanceof FormData) return channelsIn(JSON.parse((value.get("payload_json") as string | null) ?? "null"));
   if (Array.isArray(value)) return value.flatMap((item) => channelsIn(item, isChannel));
-  return Object.entries(value).flatMap(([name, item]) => (isChannel && isId(name) ? name : channelsIn(item, name.includes("channel"))));
+  return Object.entries(value).flatMap(([name, item]) =>
+    isChannel && isId(name) ? name : channelsIn(item, name.includes("channel")),
+  );
 }
 
 function matches(route: string, { method, path }: PlainRequest): boolean {
