@@ -51,6 +51,8 @@ ID_AGE_USERS = {
     "net/cluster/bus/digests/writer.py",
     # The server selects these messages by ID.
     "web/src/core/moderation/retention/rules.ts",
+    # A hostile server could backdate a message, and still show it last.
+    "web/src/store/e2ee/conversations.ts",
 }
 
 DEADLINE = re.compile(r"^    (\w*(?:until|expires_at|ends_at|due_at)_ms): ", re.MULTILINE)

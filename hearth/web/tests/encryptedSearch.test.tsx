@@ -4,7 +4,6 @@ import { cleanup, fireEvent, render, screen } from "@solidjs/testing-library";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { find } from "../src/actions/messages/search.ts";
 import { compare, idAt } from "../src/core/api/snowflake.ts";
-import type { Message } from "../src/core/api/types.ts";
 import type { Filter } from "../src/core/messages/search.ts";
 import { messageMatcher } from "../src/core/messages/searchMatch.ts";
 import Search from "../src/parts/messages/search/Search.tsx";
@@ -92,7 +91,7 @@ test.each<[string, Filter[], object, boolean]>([
   ["", [{ kind: "filetype", value: "*.png" }], file("A.PNG", "image/png"), true],
   ["", [{ kind: "mentions", value: "1" }], { content: "<@12>" }, false],
 ])("%j with %j in %j: %s", (text, filters, fields, isFound) => {
-  expect(messageMatcher(text, filters)(message(M1, fields) as Message)).toBe(isFound);
+  expect(messageMatcher(text, filters)(message(M1, fields))).toBe(isFound);
 });
 
 test("a search says how far it got, continues on request, and sends no word or name", async () => {
@@ -124,7 +123,7 @@ test("closing the panel stops the search", async () => {
 
 test("a failed page keeps the results and the position", async () => {
   serveHistory(150, { 0: { content: "kiln" }, 120: { content: "kiln" } });
-  server.mockImplementationOnce(server.getMockImplementation()!);
+  server.mockImplementationOnce(server.getMockImplementation() as (url: string) => Promise<Response>);
   server.mockResolvedValueOnce(Response.json({ code: 0, message: "No." }, { status: 400 }));
   searchFor("kiln");
   await settled();

@@ -34,11 +34,8 @@ export async function readText(own: Own, call: Call, channel: Id, id: Id): Promi
   const { contacts } = own.keys;
   const author = message.author.id;
   if (!body || !isMember(contacts, channel, author) || judgeSigner(contacts, author, body.key, Infinity)) return null;
-  const line = [
-    ...plain(parse(body.content), (node) => spell(node, own.names))
-      .replace(/\s+/g, " ")
-      .trim(),
-  ];
+  const text = plain(parse(body.content), (node) => spell(node, own.names));
+  const line = Array.from(text.replace(/\s+/g, " ").trim());
   if (line.length) return line.length > MAX_TEXT_LENGTH ? `${line.slice(0, MAX_TEXT_LENGTH - 1).join("")}…` : line.join("");
   const [file] = openFiles(body.files, message.attachments);
   if (!file) return null;
