@@ -92,9 +92,9 @@ async def test_nothing_typed_or_chosen_is_lost(
     answer.set()
     async with asyncio.timeout(TIMEOUT_MS / 1000):
         days = None
-        while days != [0, 1, 2, 3, 4]:
+        while days != [[0, 1, 2, 3, 4]]:
             preferences = (await clients("ann").get("/users/@me/notification-preferences")).body
-            days = preferences["quiet_hours"][0]["days"]
+            days = [hours["days"] for hours in preferences["quiet_hours"]]
             await asyncio.sleep(POLL_INTERVAL_S)
     for day in ("Sat", "Sun"):
         await expect(page.get_by_role("checkbox", name=day)).not_to_be_checked()

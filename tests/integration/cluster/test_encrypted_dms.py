@@ -52,7 +52,7 @@ async def converse(ann: Client, bob: Client) -> None:
     refused = await ann.post(messages, body)
     assert (refused.status, refused.code) == (409, KEYS_CHANGED.code)
     roster = await add_roster(members, body["roster"])
-    body = {"ciphertext": encrypt("x" * 32_000, members), "roster": roster}
+    body = {"ciphertext": encrypt("x" * 30_000, members), "roster": roster}
     retry = await ann.post(messages, body | {"nonce": "1", "enforce_nonce": True})
     assert retry.body == first
     assert (await ann.post(messages, body)).status == 200
