@@ -76,8 +76,8 @@ class DmWalk:
         await self._send_links()
         await self._send_files()
         await self._record_voice()
-        await self._schedule()
         await self._send_offline()
+        await self._schedule()
         await self._search()
         await self._tab.run(_NAVIGATE, f"/channels/@me/{group}")
         await self._tab.until(_HAS_TEXT, ["main header", "cat"])
@@ -164,10 +164,11 @@ class DmWalk:
         await self._click("Send now")
         await self._wait_until_sent(MARKS["reschedule"])
         await self._tab.press("Escape")
+        await self._tab.until("() => !document.querySelector('dialog[open]')")
 
     async def _send_offline(self) -> None:
-        self._link.cut()
         await self._type(MARKS["offline"])
+        self._link.cut()
         await self._tab.press("Enter")
         await self._tab.until(_HAS_TEXT, ["[data-pending]", MARKS["offline"]])
         self._link.reconnect()

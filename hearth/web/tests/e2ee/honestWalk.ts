@@ -131,7 +131,7 @@ export class HonestWalk {
     if (status !== "ready") return;
     const { recipient } = (await device.keys()).card;
     for (const key of this.#keyrings[recipient] ?? []) holder.reads.add(key);
-    this.#keyrings[recipient] = [...holder.reads];
+    this.#keyrings[recipient] = await sharedKeys(holder);
   }
 
   async link(source: Holder, target = this.#sibling(source)): Promise<void> {
@@ -139,7 +139,7 @@ export class HonestWalk {
     const { recipient } = (await source.device.keys()).card;
     target.device.account.merge(copy(source.device.state));
     target.given.add(recipient);
-    for (const key of source.reads) target.reads.add(key);
+    for (const key of await sharedKeys(source)) target.reads.add(key);
     await this.sync(target);
   }
 
@@ -348,9 +348,12 @@ export class HonestWalk {
   async #checkReading(): Promise<void> {
     const unchecked = this.#sent.slice(this.#checkedCount);
     this.#checkedCount = this.#sent.length;
-    for (const { device, reads } of this.#holders) {
+    for (const holder of this.#holders) {
+      const { device } = holder;
       // A page syncs after each attempt to publish a key.
       if (device.state.pendingKey) await device.account.sync();
+      // A key is still pending only if a restore has removed it, and with it every message to it.
+      const reads = new Set(await sharedKeys(holder));
       const identities = await Promise.all(this.#papers.filter(({ recipient }) => reads.has(recipient)).map(identityOf));
       expect(device.state.identities).toEqual(expect.arrayContaining(identities));
       for (const { message, readers } of unchecked) {
@@ -395,6 +398,14 @@ export class HonestWalk {
     expect(await holder.device.account.sync(), `The key of person ${user}`).toBe("ready");
     return holder.device;
   }
+}
+
+/** Return the keys that a device passes on. It keeps a new one to itself until it knows that the server has it. */
+async function sharedKeys({ device, reads }: Holder): Promise<string[]> {
+  const { pendingKey, identities } = device.state;
+  const pending = pendingKey ? await deriveKeys(device.user, pendingKey) : undefined;
+  const withheld = pending && !identities.includes(pending.identity) ? pending.card.recipient : undefined;
+  return [...reads].filter((recipient) => recipient !== withheld);
 }
 
 const identityOf = async ({ user, dmKey }: { user: Id; dmKey: string }) => (await deriveKeys(user, dmKey)).identity;
