@@ -160,7 +160,9 @@ async def test_the_server_sees_every_mark_of_a_plain_dm(
     assert found["requests"] == {*MARKS, "notice"}
     for place in ("files", "backup"):
         assert found[place] >= {"send", "content", "voice", "notice"}, place
-    assert "send" in found["pushes"] & found["emails"]
+    # A push shows only the newest of the messages that arrive together.
+    for place in ("pushes", "emails"):
+        assert found[place] & {*TEXTS}, place
 
 
 async def test_no_mark_leaves_chromium_and_age_opens_the_export(

@@ -50,7 +50,8 @@ class Community(GuildEnv):
         await self.manage("PUT", f"{path}/greeting", greeting)
         lobby = {"name": "Lobby", "type": 2, "creates_rooms": True}
         self.lobby = (await self.manage("POST", f"{path}/channels", lobby))["id"]
-        await self.manage("POST", f"/channels/{self.channel}/feeds", {"url": self.site.url()})
+        feed = {"url": self.site.url(), "is_public": True}  # An export leaves out private ones.
+        await self.manage("POST", f"/channels/{self.channel}/feeds", feed)
         await self.check_feed()
 
     async def offer_roles(self) -> None:
