@@ -158,10 +158,11 @@ test("a roster must be well-formed, and signed by one of its members", async () 
   expect(await readRoster(sign(ann, MESSAGE, DM, fields), DM)).toBeNull();
 });
 
-test("a key file fails with any flipped byte, or with another passphrase", async () => {
+test("a key file fails with any flipped byte, another passphrase, or too high a work factor", async () => {
   const data = await lockText("secret", ann.dmKey, 1);
   expect(await unlockText(data, ann.dmKey)).toBe("secret");
   expect(await unlockText(data, bob.dmKey)).toBeNull();
+  expect(await unlockText(data, ann.dmKey, 0)).toBeNull();
   for (const bytes of flips(base64.decode(data))) expect(await unlockText(base64.encode(bytes), ann.dmKey)).toBeNull();
 });
 

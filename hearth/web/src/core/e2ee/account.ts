@@ -4,8 +4,9 @@ import type { Id } from "../api/types.ts";
 import { acceptCard, includesContacts, isSameCard, judgeCard, mergeContacts, NO_CONTACTS, union } from "./contacts.ts";
 import { cardHash, deriveIdentity, deriveKeys, generateDmKey, type OwnKeys, parseDmKey } from "./dmKey.ts";
 import { lockText, unlockText } from "./envelope.ts";
+import { fitsInFile, inheritContacts, keyringText, readContacts, readKeyring, selectIdentities } from "./keyFiles.ts";
 import { hashBytes, sign } from "./signed.ts";
-import { type Call, type Card, type Contacts, type KeyState, type KeyStatus, type KeyStore, retryConflicts } from "./types.ts";
+import { type Call, type Card, type KeyState, type KeyStatus, type KeyStore, retryConflicts } from "./types.ts";
 
 const PATH = "/users/@me/dm-keys";
 const KEY_FILE = "hearth.keyfile.1";
@@ -15,9 +16,6 @@ export interface StoredKeys {
   cards: Card[];
   files: { card: string; name: string; version: number; data: string }[];
 }
-
-/** The `age` command reads this as an identity file. */
-const keyringText = (identities: string[]) => ["# hearth.keyring.1", ...identities, ""].join("\n");
 
 export class Account {
   readonly user: Id;
@@ -76,7 +74,7 @@ export class Account {
       if (remote.identities && identities.some((identity) => !remote.identities?.includes(identity))) {
         await this.saveFile("keyring", await lockText(keyringText(identities), own.dmKey), stored);
       }
-      if (remote.contacts && !includesContacts(remote.contacts, contacts)) {
+      if (remote.contacts && !includesContacts(remote.contacts, contacts) && fitsInFile(contacts)) {
         await this.saveFile("contacts", await lockText(JSON.stringify(contacts), own.dmKey), stored);
       }
       return "ready";
@@ -151,7 +149,7 @@ export class Account {
   async #publish({ dmKey, card, identity }: OwnKeys, previous: string | null, password: string): Promise<void> {
     const state = this.store.read();
     const keyring = await lockText(keyringText(union(state.identities, [identity])), dmKey);
-    const contacts = await lockText(JSON.stringify(acceptCard(state.contacts, card, this.now())), dmKey);
+    const contacts = await lockText(JSON.stringify(acceptCard(inheritContacts(state.contacts), card, this.now())), dmKey);
     const body = { key: card.key, recipient: card.recipient, previous, keyring, contacts, password };
     this.stored = await this.call<StoredKeys>("POST", PATH, body);
   }
@@ -166,7 +164,8 @@ export class Account {
     this.remember({ identities: [keys.identity] });
     const isNewer = own && (verdict(own.card) === "stale" || position(keys.card) > position(own.card));
     if (!own || (isNewer && verdict(keys.card) !== "stale")) {
-      this.#update({ dmKey: keys.dmKey, isSaved: false });
+      const { contacts } = this.store.read();
+      this.#update({ dmKey: keys.dmKey, isSaved: false, contacts: own ? inheritContacts(contacts) : contacts });
       this.#acceptOwnCard(keys);
     }
     if (this.store.read().pendingKey === keys.dmKey) this.#update({ pendingKey: undefined });
@@ -180,11 +179,15 @@ export class Account {
     }
     const keyring = await open("keyring", keyringText([]));
     const contacts = await open("contacts", JSON.stringify(NO_CONTACTS));
-    const remote: Partial<KeyState> = {};
     // Both files have the same passphrase, so the server could swap them.
-    if (keyring?.startsWith(keyringText([]))) remote.identities = keyring.match(/^AGE-SECRET-KEY-\S+/gm) ?? [];
-    if (contacts?.startsWith("{")) remote.contacts = JSON.parse(contacts) as Contacts;
-    this.remember(remote);
+    const remote = { identities: readKeyring(keyring ?? ""), contacts: readContacts(contacts ?? "") };
+    this.remember({ identities: await selectIdentities(remote.identities ?? [], this.store.read().identities, stored.cards) });
+
+    const isCurrent = isSameCard(stored.cards.at(-1), card);
+    const offered = remote.contacts ?? NO_CONTACTS;
+    const merged = mergeContacts(this.store.read().contacts, isCurrent ? offered : inheritContacts(offered));
+    // One version after another could fill the browser's storage.
+    if (fitsInFile(merged)) this.#update({ contacts: merged });
     return remote;
   }
 }

@@ -63,8 +63,15 @@ export async function lockText(text: string, passphrase: string, workFactor = DM
 }
 
 /** Return a locked text, or null if it is forged or damaged, or the passphrase is wrong. */
-export async function unlockText(data: string, passphrase: string): Promise<string | null> {
+export async function unlockText(data: string, passphrase: string, workFactor = DM_KEY_WORK_FACTOR): Promise<string | null> {
   const decrypter = new Decrypter();
+  // The file names its own work factor, and the library would spend a gigabyte on it.
+  decrypter.addIdentity({
+    unwrapFileKey(stanzas) {
+      if (stanzas.some(({ args }) => Number(args[2]) > workFactor)) throw new Error("the work factor is too high");
+      return null;
+    },
+  });
   decrypter.addPassphrase(passphrase);
   try {
     return await decrypter.decrypt(base64.decode(data), "text");

@@ -6,6 +6,9 @@ import type { Card, Contacts, Question, Review, Roster } from "./types.ts";
 
 const ROSTER = "hearth.roster.1";
 
+/** Each applied addition stays in the contacts, which a member must not be able to fill. Later ones need a tap. */
+export const MAX_APPLIED_ADDITIONS = 100;
+
 /** A conversation by the server's word. */
 export interface Claim {
   channel: Id;
@@ -27,7 +30,7 @@ export function signRoster(
   return sign(signer, ROSTER, channel, { ...fields, members, at });
 }
 
-function isCard(value: unknown): value is Card {
+export function isCard(value: unknown): value is Card {
   const card = value as Partial<Card> | null;
   return isId(card?.user) && typeof card.key === "string" && typeof card.recipient === "string";
 }
@@ -68,6 +71,7 @@ function isLeftOut(contacts: Contacts, channel: Id, rosters: Roster[], user: Id)
 function isVouchedFor(contacts: Contacts, channel: Id, roster: Roster, chain: Roster[], me: Card): boolean {
   if (acceptedCard(contacts, roster.user)?.key !== roster.key) return false;
   if (roster.user === me.user) return true;
+  if ((contacts.conversations[channel]?.additions.length ?? 0) > MAX_APPLIED_ADDITIONS) return false;
   return chain.length > 0 && isMember(contacts, channel, roster.user) && !isLeftOut(contacts, channel, chain, roster.user);
 }
 

@@ -17,6 +17,6 @@ export function lockTransfer({ dmKey, isSaved, identities, contacts }: KeyState,
 }
 
 export async function unlockTransfer(data: string, passphrase: string): Promise<KeyState | null> {
-  const text = await unlockText(data, passphrase);
+  const text = await unlockText(data, passphrase, WORK_FACTOR);
   return text === null ? null : (JSON.parse(text) as KeyState);
 }

@@ -1,0 +1,106 @@
+// A thief of the DM key, or a member, tries to ruin an account's key files. The owner must still read, send and get a new key.
+import { generateX25519Identity } from "age-encryption";
+import { expect, test, vi } from "vitest";
+import { lockText } from "../../src/core/e2ee/envelope.ts";
+import { keyringText, MAX_CONTACTS_BYTES } from "../../src/core/e2ee/keyFiles.ts";
+import { MAX_APPLIED_ADDITIONS } from "../../src/core/e2ee/roster.ts";
+import { ANN, BOB, CAT, type Device, DM, GROUP, World } from "./world.ts";
+
+vi.mock(import("@noble/curves/ed25519.js"), async (real) => (await import("./shortcuts.ts")).fastCurves(await real()));
+vi.mock(import("../../src/core/e2ee/envelope.ts"), async (real) => (await import("./shortcuts.ts")).cheapEnvelope(await real()));
+
+async function robbedCouple() {
+  const world = new World();
+  const [ann, bob] = [await world.person(ANN), await world.person(BOB)];
+  await world.encrypt(DM, ann, bob);
+  const first = await bob.send(DM);
+  const thief = world.linked(ann);
+
+  async function spoil(name: string, text: string) {
+    await thief.account.saveFile(name, await lockText(text, thief.state.dmKey ?? ""), world.server.keysOf(ANN));
+    await ann.account.sync();
+  }
+
+  /** Replace the key, and return a new device that has only the new one. */
+  async function recover(): Promise<Device> {
+    expect(await bob.reads(await ann.send(DM))).toBe(true);
+    await ann.createKey();
+    const fresh = await world.typed(ANN, ann.state.dmKey);
+    expect(await fresh.reads(first)).toBe(true);
+    expect(await bob.reads(await fresh.send(DM))).toBe(true);
+    return fresh;
+  }
+  return { world, ann, bob, thief, spoil, recover };
+}
+
+const contactsText = (cards: unknown, conversations: unknown = {}) => JSON.stringify({ cards, conversations });
+const filler = (user: string, bytes: number) => contactsText({ [user]: [{ user, key: "k".repeat(bytes), recipient: "r" }] });
+const conversationText = (fields: object) => contactsText({}, { [DM]: { start: "0", members: {}, additions: [], ...fields } });
+
+test.for([
+  "{",
+  "null",
+  contactsText(null),
+  contactsText({ [BOB]: 1 }),
+  contactsText({ [BOB]: [null] }),
+  contactsText({ [CAT]: [] }),
+  contactsText({ [CAT]: [{ user: BOB, key: "k", recipient: "r" }] }),
+  contactsText({ [CAT]: [{ user: CAT, key: "k", recipient: "r", retiredAt: "soon" }] }),
+  contactsText({}, { constructor: { start: "0", members: {}, additions: [] } }),
+  conversationText({ start: null }),
+  conversationText({ members: { [BOB]: 2 ** 53 } }),
+  conversationText({ additions: [{}] }),
+])("malformed contacts change nothing: %s", async (text) => {
+  const { ann, spoil, recover } = await robbedCouple();
+  const before = ann.state;
+  await spoil("contacts", text);
+  expect(ann.state).toEqual(before);
+  await recover();
+});
+
+test("full contacts neither grow on a device nor pass to the new key", async () => {
+  const { world, ann, thief, spoil, recover } = await robbedCouple();
+  for (const user of ["7", "8", "9"]) await spoil("contacts", filler(user, MAX_CONTACTS_BYTES * 0.6));
+  expect(Object.keys(ann.state.contacts.cards)).toEqual([ANN, BOB, "7"]);
+
+  const fresh = await recover();
+  await ann.account.sync();
+  await fresh.account.unlock(thief.state.dmKey ?? "");
+  for (const device of [ann, fresh]) expect(Object.keys(device.state.contacts.cards)).toEqual([ANN, BOB]);
+  expect(world.server.keysOf(ANN).files.at(-1)?.data.length).toBeLessThan(2000);
+});
+
+test("a device whose contacts have outgrown the file still sends", async () => {
+  const { world, ann, recover } = await robbedCouple();
+  ann.account.remember({ contacts: JSON.parse(filler("7", MAX_CONTACTS_BYTES)) });
+  await ann.account.sync();
+  expect(world.server.keysOf(ANN).files.at(-1)?.data.length).toBeLessThan(2000);
+  await recover();
+});
+
+test("a device takes no invalid identity, and few that have no card", async () => {
+  const { ann, spoil, recover } = await robbedCouple();
+  await spoil("keyring", keyringText(["AGE-SECRET-KEY-1BROKEN"]));
+  expect(ann.state.identities).toHaveLength(1);
+  for (let round = 0; round < 2; round += 1) {
+    await spoil("keyring", keyringText(await Promise.all(Array.from({ length: 20 }, generateX25519Identity))));
+    expect(ann.state.identities).toHaveLength(11);
+  }
+  await recover();
+});
+
+test("after very many additions, the next ones need a tap and take no space", async () => {
+  const world = new World();
+  const [ann, bob] = [await world.person(ANN), await world.person(BOB)];
+  await world.person(CAT);
+  await world.encrypt(GROUP, ann, bob);
+  const additions = Array.from({ length: MAX_APPLIED_ADDITIONS }, (_, index) => String(index));
+  ann.account.remember({ contacts: { cards: {}, conversations: { [GROUP]: { start: "0", members: {}, additions } } } });
+
+  await bob.in(GROUP).add(CAT);
+  const questions = await ann.doubts(GROUP);
+  expect(questions).toMatchObject([{ kind: "added", user: CAT }]);
+  expect(ann.state.contacts.conversations[GROUP]?.additions).toHaveLength(MAX_APPLIED_ADDITIONS + 1);
+  await ann.in(GROUP).accept(questions);
+  expect(await ann.doubts(GROUP)).toEqual([]);
+});
