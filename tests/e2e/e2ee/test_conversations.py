@@ -67,6 +67,9 @@ async def test_a_request_leads_to_encryption_once_the_other_person_has_a_key(
     await eye.look(bob.page, "request")
     await button(bob.page, "Set up").tap()
     await _create_key(bob.page, "Set up")
+    dialog = bob.page.get_by_role("dialog", name="Encrypt this conversation?")
+    await expect(dialog).to_contain_text("You can't turn this off.")
+    await button(dialog, "Encrypt").tap()
     for page in (ann.page, bob.page):
         await expect(page.get_by_role("feed")).to_contain_text("encrypted this conversation.")
         await expect(page.get_by_placeholder("Encrypted message")).to_be_visible()

@@ -6,7 +6,7 @@ export const sealed = texts("sealed", {
   invalid: "This message couldn't be verified.",
   refused: "This isn't available in encrypted conversations.",
   notEditable: "Only encrypted messages can be changed here. Delete this one, and write it again.",
-  doubt: "Waiting for this conversation's keys. See the notice above the message box.",
+  doubt: "Not sent yet. See the notice above the message box.",
   failed: "This message couldn't be encrypted. Try again.",
   plainFile: "This file was added before encryption began. Add it again.",
   empty: "The message is empty.",

@@ -59,6 +59,7 @@ export const search = texts("search", {
     leftOut: "Encrypted conversations aren't included. Open one to search it.",
     reached: "Searched on this device, back to {date}.",
     complete: "Searched on this device. No older messages match.",
+    locked: "Messages that this device can't open weren't searched.",
     older: "Search older messages",
   },
   notEverywhere: "Can't search everywhere right now. Open a community or conversation and search there, or try again later.",

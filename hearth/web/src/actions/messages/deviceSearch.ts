@@ -23,6 +23,7 @@ export async function searchOlder(channelId: Id, isCurrent: () => boolean): Prom
     const page = await request<Message[]>("GET", `/channels/${channelId}/messages`, { query });
     if (!isCurrent()) return;
     const inRange = page.filter(({ id }) => compare(id, after) > 0);
+    if (inRange.some(({ sealed }) => sealed?.status === "locked")) setSearch({ hasSkipped: true });
     const found = inRange.filter((message) => isUserMessage(message) && isMatch(message));
     for (const { author } of found) learn(author);
     if (found.length) setSearch({ messages: [...search.messages, ...found], total: search.total + found.length });

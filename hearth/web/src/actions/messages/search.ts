@@ -146,7 +146,7 @@ export function pauseOnDevice(): void {
 export async function find(change: Partial<Pick<Search, "text" | "filters" | "sort" | "page">> = {}, { quiet = false } = {}): Promise<void> {
   last += 1;
   const run = last;
-  setSearch({ page: 0, isStale: false, scan: undefined, oldestId: undefined, ...change });
+  setSearch({ page: 0, isStale: false, scan: undefined, oldestId: undefined, hasSkipped: false, ...change });
   const { scope, everywhere, text, filters, page } = search;
   if (!page) setSearch({ cursors: [] });
   if (!(scope || everywhere) || !asksAnything(text, filters)) return setSearch({ phase: "idle", messages: [], titles: [], total: 0 });

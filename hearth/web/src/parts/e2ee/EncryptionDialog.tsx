@@ -23,7 +23,7 @@ import { SetUpDialog } from "./SetUp.tsx";
 
 interface Props {
   channelId: Id;
-  /** Whether this answers somebody's request. Setting up a key is then consent enough. */
+  /** Whether this answers somebody's request, so that it needs none of its own. */
   isAnswer?: boolean;
   onClose: () => void;
 }
@@ -52,12 +52,8 @@ function Encrypt(props: Props): JSX.Element {
     }
     onClose();
   });
-  const onSetUp = () => {
-    setNeedsSetUp(false);
-    if (isAnswer) void form.send();
-  };
   return (
-    <Show when={!needsSetUp()} fallback={<SetUpDialog onDone={onSetUp} onClose={onClose} />}>
+    <Show when={!needsSetUp()} fallback={<SetUpDialog onDone={() => setNeedsSetUp(false)} onClose={onClose} />}>
       <Dialog
         title={text.start.title}
         intro={text.start.intro}

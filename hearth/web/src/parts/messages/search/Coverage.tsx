@@ -11,11 +11,13 @@ import { Button } from "../../../ui/Button.tsx";
 import styles from "./Search.module.css";
 
 function describe(): string {
-  const { everywhere, scan, oldestId, fault } = search;
+  const { everywhere, scan, oldestId, hasSkipped, fault } = search;
   if (everywhere) return privateList().some(({ id }) => isEncrypted(id)) ? words.encrypted.leftOut : "";
   if (!scan) return "";
-  if (scan === "complete") return words.encrypted.complete;
-  return [oldestId && words.encrypted.reached({ date: longDate(createdMs(oldestId)) }), fault].filter(Boolean).join(" ");
+  const skipped = hasSkipped && words.encrypted.locked;
+  if (scan === "complete") return skipped || words.encrypted.complete;
+  const reached = oldestId && words.encrypted.reached({ date: longDate(createdMs(oldestId)) });
+  return [reached, skipped, fault].filter(Boolean).join(" ");
 }
 
 export function Coverage(): JSX.Element {
