@@ -2,8 +2,10 @@
 // The screens of the DM key offer only what its state allows.
 import { cleanup, fireEvent, render, screen } from "@solidjs/testing-library";
 import { afterEach, expect, test, vi } from "vitest";
+import { Refusal } from "../src/core/api/refusal.ts";
 import { NO_KEYS } from "../src/core/e2ee/contacts.ts";
 import type { KeyState, KeyStatus } from "../src/core/e2ee/types.ts";
+import KeyBanner from "../src/parts/e2ee/KeyBanner.tsx";
 import { SetUpDialog } from "../src/parts/e2ee/SetUp.tsx";
 import { keyDialog } from "../src/parts/e2ee/keyDialog.ts";
 import { securing } from "../src/parts/users/securing.ts";
@@ -18,7 +20,8 @@ vi.mock("../src/actions/e2ee/ownKey.ts", () => ({
   ownSafetyCode: async () => "12345",
   replaceAnyKey: () => Promise.reject(new Error("offline")),
 }));
-vi.mock("../src/actions/users/security.ts", () => ({ secureAccount: async () => ({}) }));
+const secureAccount = vi.hoisted(() => vi.fn<() => Promise<object>>(async () => ({})));
+vi.mock("../src/actions/users/security.ts", () => ({ secureAccount }));
 vi.mock("../src/actions/users/signIn.ts", () => ({ loadWaysIn: async () => {} }));
 
 afterEach(cleanup);
@@ -54,6 +57,12 @@ test.each([false, true])("a passkey can hold a copy only of a saved key: %s", as
   expect(buttons().includes("Store in passkey “Laptop”")).toBe(isSaved);
 });
 
+function submitPasswords(): void {
+  fireEvent.input(screen.getByLabelText("Current password"), { target: { value: "old password" } });
+  fireEvent.input(screen.getByLabelText("New password"), { target: { value: "new password" } });
+  fireEvent.submit(screen.getByLabelText("New password").closest("form") as HTMLFormElement);
+}
+
 test.each([
   ["ready", "KEY", false, "replace"],
   ["locked", null, true, "startOver"],
@@ -64,9 +73,25 @@ test.each([
     securing.set("open");
     render(() => <SecureAccount />);
     expect(screen.queryByText(/stay locked unless/) !== null).toBe(warns);
-    fireEvent.input(screen.getByLabelText("Current password"), { target: { value: "old password" } });
-    fireEvent.input(screen.getByLabelText("New password"), { target: { value: "new password" } });
-    fireEvent.submit(screen.getByLabelText("New password").closest("form") as HTMLFormElement);
+    submitPasswords();
     await vi.waitFor(() => expect(keyDialog()).toBe(next));
   },
 );
+
+test.each([
+  ["a lost response", 0, true],
+  ["a wrong password", 400, false],
+])("after %s, a banner asks to replace the key: %i, %s", async (_, status, asks) => {
+  logIn("card", "ready", { dmKey: "KEY", isSaved: true });
+  secureAccount.mockRejectedValueOnce(new Refusal(status, 0, "It failed."));
+  securing.set("open");
+  render(() => <SecureAccount />);
+  submitPasswords();
+  await screen.findByText("It failed.");
+  cleanup();
+
+  render(() => <KeyBanner />);
+  expect(screen.queryByText(/an intruder may know it/) !== null).toBe(asks);
+  apply("READY", { ...ready(), user: { ...ann, dm_card: "new card" } });
+  expect(screen.queryByText(/an intruder may know it/)).toBeNull();
+});

@@ -55,6 +55,7 @@ export const dmKeys = texts("dmKeys", {
     intro: "You keep your messages. Your other devices will need the new key, and your contacts will see that it changed.",
     action: "Replace key",
     securing: "Your DM key, which is replaced with a new one",
+    exposed: "Your DM key hasn't been replaced yet, and an intruder may know it.",
   },
   older: { action: "Enter an older key", done: "The messages for that key are unlocked." },
   passkey: {

@@ -4,7 +4,7 @@ import { abortChanges, type Options, replaceToken, request, useToken, whenAnswer
 import { type Link, setLink } from "../../api/interruption.ts";
 import { revoke } from "../../api/revocation.ts";
 import { onLink } from "../../core/api/link.ts";
-import { Refusal } from "../../core/api/refusal.ts";
+import { isFinalRefusal, Refusal } from "../../core/api/refusal.ts";
 import { resyncClock, sampleClock } from "../../core/time/serverClock.ts";
 import { explainingCode, kindOfCode } from "../../core/users/codes.ts";
 import { userIdOf } from "../../core/users/tokens.ts";
@@ -191,8 +191,7 @@ export function rotateToken<T extends { token?: string }>(send: (options: Option
     const wasUnanswered = read<true | null>(UNANSWERED, null);
     keep(UNANSWERED, true);
     const reply = await send({ rotatesToken: true }).catch((error: unknown) => {
-      // A 401 may answer the automatic retry of a request that has succeeded.
-      if (error instanceof Refusal && !error.passing && error.status !== 401) keep(UNANSWERED, wasUnanswered);
+      if (isFinalRefusal(error)) keep(UNANSWERED, wasUnanswered);
       throw error;
     });
     keep(UNANSWERED, null);

@@ -36,6 +36,8 @@ export interface KeyState {
   pendingKey?: string;
   /** Whether the person has shown that they have a copy of `dmKey`. */
   isSaved: boolean;
+  /** The hash of a card whose key an intruder may know. Until it's replaced, the page asks for that. */
+  exposedCard?: string | null;
   /** The age identities of all DM keys so far. */
   identities: string[];
   contacts: Contacts;

@@ -1,4 +1,5 @@
 // The open dialog about the person's own DM key.
+import { hasCurrentKey } from "../../store/e2ee/conversations.ts";
 import { draftOf } from "../shell/drafts.ts";
 
 export type KeyDialogKind = "setUp" | "save" | "older" | "replace" | "startOver" | "republish";
@@ -9,3 +10,6 @@ const draft = draftOf("security.dmKey", () => "");
 export const keyDialog = () => draft() as KeyDialogKind | "";
 export const openKeyDialog = (kind: KeyDialogKind): void => draft.set(kind);
 export const closeKeyDialog = (): void => draft.clear();
+
+/** Without the current key, a new one can't keep its messages. */
+export const replacingDialog = (): KeyDialogKind => (hasCurrentKey() ? "replace" : "startOver");

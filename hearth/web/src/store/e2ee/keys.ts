@@ -47,6 +47,12 @@ export function keyState(): KeyState {
   return cached.state;
 }
 
+/** Set `exposedCard`, if the browser has room. A full storage must not keep anybody from securing their account. */
+export function noteExposedCard(exposedCard: KeyState["exposedCard"]): void {
+  keep(KEY_STATES + myId(), { ...keyState(), exposedCard });
+  setRevision((count) => count + 1);
+}
+
 /** Return whether the account or this device has a key. Otherwise there is nothing to sync. */
 export const hasKeys = (): boolean => Boolean(session.me?.dm_card || keyState().dmKey);
 

@@ -2,15 +2,15 @@
 import { createSignal, type JSX, onCleanup, Show } from "solid-js";
 import { replaceAnyKey } from "../../../actions/e2ee/ownKey.ts";
 import { secureAccount } from "../../../actions/users/security.ts";
-import { reasonOf, Refusal } from "../../../core/api/refusal.ts";
+import { isFinalRefusal, reasonOf, Refusal } from "../../../core/api/refusal.ts";
 import { dmKeys } from "../../../i18n/dmKeys.ts";
 import { secureAccount as text } from "../../../i18n/secureAccount.ts";
 import { settings } from "../../../i18n/settings.ts";
-import { type KeyDialogKind, openKeyDialog } from "../../../parts/e2ee/keyDialog.ts";
+import { type KeyDialogKind, openKeyDialog, replacingDialog } from "../../../parts/e2ee/keyDialog.ts";
 import { createProof, ProofField } from "../../../parts/users/Proof.tsx";
 import { REVIEW_PATH, securing } from "../../../parts/users/securing.ts";
 import { hasCurrentKey } from "../../../store/e2ee/conversations.ts";
-import { hasKeys } from "../../../store/e2ee/keys.ts";
+import { hasKeys, keyState, noteExposedCard } from "../../../store/e2ee/keys.ts";
 import { setSecured } from "../../../store/users/secured.ts";
 import { me } from "../../../store/users/session.ts";
 import { dropProof, proof as givenProof, proofMethodId, waysIn } from "../../../store/users/waysIn.ts";
@@ -46,8 +46,7 @@ export function SecureAccount(): JSX.Element {
 /** Return the dialog that follows. After a failure, the old key still works, so that dialog offers another attempt. */
 async function replaceDmKey(): Promise<KeyDialogKind> {
   const isReplaced = await attempt(() => replaceAnyKey(givenProof()));
-  if (isReplaced) return "save";
-  return hasCurrentKey() ? "replace" : "startOver";
+  return isReplaced ? "save" : replacingDialog();
 }
 
 function SecureDialog(): JSX.Element {
@@ -66,6 +65,9 @@ function SecureDialog(): JSX.Element {
   const submit = async () => {
     setErrors({});
     setBusy(true);
+    const { exposedCard } = keyState();
+    // A lost response ends this session before it can replace the key.
+    if (me().dm_card) noteExposedCard(me().dm_card);
     try {
       setSecured(await secureAccount(proof(), newPassword()));
       const keyStep = hasKeys() && (await replaceDmKey());
@@ -73,6 +75,7 @@ function SecureDialog(): JSX.Element {
       navigate(REVIEW_PATH);
       if (keyStep) openKeyDialog(keyStep);
     } catch (error) {
+      if (isFinalRefusal(error) && me().dm_card) noteExposedCard(exposedCard);
       const fields = error instanceof Refusal ? error.fields : {};
       const isBesideField = fields.new_password || (fields.password && !proofMethodId());
       setErrors(isBesideField ? fields : { form: reasonOf(error) });
