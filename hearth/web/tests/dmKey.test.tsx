@@ -7,7 +7,7 @@ import { NO_KEYS } from "../src/core/e2ee/contacts.ts";
 import type { KeyState, KeyStatus } from "../src/core/e2ee/types.ts";
 import KeyBanner from "../src/parts/e2ee/KeyBanner.tsx";
 import { SetUpDialog } from "../src/parts/e2ee/SetUp.tsx";
-import { keyDialog } from "../src/parts/e2ee/keyDialog.ts";
+import { closeKeyDialog, keyDialog } from "../src/parts/e2ee/keyDialog.ts";
 import { securing } from "../src/parts/users/securing.ts";
 import { keyStoreOf, setKeyStatus } from "../src/store/e2ee/keys.ts";
 import { apply } from "../src/store/index.ts";
@@ -92,6 +92,9 @@ test.each([
 
   render(() => <KeyBanner />);
   expect(screen.queryByText(/an intruder may know it/) !== null).toBe(asks);
+  closeKeyDialog();
+  screen.queryByText("Replace key")?.click();
+  expect(keyDialog()).toBe(asks ? "replace" : "");
   apply("READY", { ...ready(), user: { ...ann, dm_card: "new card" } });
   expect(screen.queryByText(/an intruder may know it/)).toBeNull();
 });

@@ -29,7 +29,9 @@ async def test_a_search_finds_messages_and_sends_no_word(
     await expect(results).to_have_count(1)
     await expect(results.locator("mark").first).to_have_text("Marzipán")
 
+    await bob.send(channel, "More marzipan", only_to_self=True)
     await page.reload()
+    await expect(page.get_by_text("can't open weren't searched.")).to_be_visible()
     await expect(results).to_have_count(1)
 
     await page.get_by_role("radio", name="Everywhere").click()

@@ -61,7 +61,9 @@ class Member:
         response = await self.client.post(f"/channels/{channel}/rosters", {"roster": roster})
         assert response.status == 204, response.body
 
-    async def send(self, channel: str, content: str, **signed: Any) -> dict[str, Any]:
+    async def send(
+        self, channel: str, content: str, *, only_to_self: bool = False, **signed: Any
+    ) -> dict[str, Any]:
         """Send an encrypted message without a browser. `signed` overrides its signed fields."""
         latest = (await self.client.get(f"/channels/{channel}/rosters")).body["rosters"][-1]
         roster = signed_hash(latest)
@@ -70,6 +72,8 @@ class Member:
         fields |= {"reply": None, "revision": 0} | signed
         text = self.keys.sign("hearth.message.1", channel, **fields)
         cards = json.loads(latest.partition("\n")[0])["members"]
+        if only_to_self:
+            cards = [card for card in cards if card["user"] == self.keys.user]
         readers = [pyrage.x25519.Recipient.from_str(card["recipient"]) for card in cards]
         body = {"ciphertext": base64(pyrage.encrypt(text.encode(), readers)), "roster": roster}
         response = await self.client.post(f"/channels/{channel}/messages", body)

@@ -1,10 +1,11 @@
 // A thief of the DM key, or a member, tries to ruin an account's key files. The owner must still read, send and get a new key.
-import { generateX25519Identity } from "age-encryption";
+import { generateHybridIdentity, generateX25519Identity } from "age-encryption";
 import { expect, test, vi } from "vitest";
 import { lockText } from "../../src/core/e2ee/envelope.ts";
 import { keyringText, MAX_CONTACTS_BYTES } from "../../src/core/e2ee/keyFiles.ts";
 import { MAX_APPLIED_ADDITIONS } from "../../src/core/e2ee/roster.ts";
-import { ANN, BOB, CAT, type Device, DM, GROUP, World } from "./world.ts";
+import { sign } from "../../src/core/e2ee/signed.ts";
+import { ANN, BOB, CAT, copy, type Device, DM, GROUP, World } from "./world.ts";
 
 vi.mock(import("@noble/curves/ed25519.js"), async (real) => (await import("./shortcuts.ts")).fastCurves(await real()));
 vi.mock(import("../../src/core/e2ee/envelope.ts"), async (real) => (await import("./shortcuts.ts")).cheapEnvelope(await real()));
@@ -33,6 +34,7 @@ async function robbedCouple() {
   return { world, ann, bob, thief, spoil, recover };
 }
 
+const junkKeyring = async () => keyringText(await Promise.all(Array.from({ length: 20 }, generateX25519Identity)));
 const contactsText = (cards: unknown, conversations: unknown = {}) => JSON.stringify({ cards, conversations });
 const filler = (user: string, bytes: number) => contactsText({ [user]: [{ user, key: "k".repeat(bytes), recipient: "r" }] });
 const conversationText = (fields: object) => contactsText({}, { [DM]: { start: "0", members: {}, additions: [], ...fields } });
@@ -49,6 +51,8 @@ test.for([
   contactsText({}, { constructor: { start: "0", members: {}, additions: [] } }),
   conversationText({ start: null }),
   conversationText({ members: { [BOB]: 2 ** 53 } }),
+  conversationText({ members: { [BOB]: 1.5 } }),
+  conversationText({ members: { [CAT]: -1 } }),
   conversationText({ additions: [{}] }),
 ])("malformed contacts change nothing: %s", async (text) => {
   const { ann, spoil, recover } = await robbedCouple();
@@ -58,32 +62,63 @@ test.for([
   await recover();
 });
 
-test("full contacts neither grow on a device nor pass to the new key", async () => {
-  const { world, ann, thief, spoil, recover } = await robbedCouple();
+test("one version of the contacts after another doesn't fill a device", async () => {
+  const { ann, spoil, recover } = await robbedCouple();
   for (const user of ["7", "8", "9"]) await spoil("contacts", filler(user, MAX_CONTACTS_BYTES * 0.6));
   expect(Object.keys(ann.state.contacts.cards)).toEqual([ANN, BOB, "7"]);
-
-  const fresh = await recover();
-  await ann.account.sync();
-  await fresh.account.unlock(thief.state.dmKey ?? "");
-  for (const device of [ann, fresh]) expect(Object.keys(device.state.contacts.cards)).toEqual([ANN, BOB]);
-  expect(world.server.keysOf(ANN).files.at(-1)?.data.length).toBeLessThan(2000);
+  await recover();
 });
 
-test("a device whose contacts have outgrown the file still sends", async () => {
-  const { world, ann, recover } = await robbedCouple();
+test("a device whose contacts have outgrown the file replaces its key, and still notices a changed card", async () => {
+  const { world, ann, bob, recover } = await robbedCouple();
   ann.account.remember({ contacts: JSON.parse(filler("7", MAX_CONTACTS_BYTES)) });
   await ann.account.sync();
-  expect(world.server.keysOf(ANN).files.at(-1)?.data.length).toBeLessThan(2000);
   await recover();
+  for (const { data } of world.server.keysOf(ANN).files) expect(data.length).toBeLessThan(2000);
+  await bob.createKey();
+  expect(await ann.doubts(DM)).toMatchObject([{ kind: "changed", user: BOB }]);
+});
+
+test.for(["keyring", "contacts"])("two devices that are full of different junk don't keep rewriting the %s", async (name) => {
+  const { world, ann, thief, spoil } = await robbedCouple();
+  const phone = world.linked(ann);
+  const junk = async (user: string) => (name === "keyring" ? junkKeyring() : filler(user, MAX_CONTACTS_BYTES * 0.6));
+  await spoil(name, await junk("7"));
+  await thief.account.saveFile(name, await lockText(await junk("8"), thief.state.dmKey ?? ""), world.server.keysOf(ANN));
+  await phone.account.sync();
+
+  const settled = copy(world.server.keysOf(ANN));
+  for (const device of [ann, phone]) await device.account.sync();
+  expect(world.server.keysOf(ANN)).toEqual(settled);
+});
+
+test("a device that is full of junk still takes a later key's identity", async () => {
+  const { world, ann, bob, spoil } = await robbedCouple();
+  const phone = world.linked(ann);
+  await spoil("keyring", await junkKeyring());
+  await phone.createKey();
+  await bob.in(DM).accept(await bob.doubts(DM));
+  const missed = await bob.send(DM);
+  await phone.createKey();
+  await ann.account.unlock(phone.state.dmKey ?? "");
+  expect(await ann.reads(missed)).toBe(true);
+});
+
+test("a member's roster can't retire a third person's card", async () => {
+  const world = new World();
+  const [ann, bob, cat] = [await world.person(ANN), await world.person(BOB), await world.person(CAT)];
+  const members = [(await ann.keys()).card, (await bob.keys()).card, { ...(await cat.keys()).card, retiredAt: 0 }];
+  const roster = sign(await bob.keys(), "hearth.roster.1", GROUP, { previous: null, members, added: [], start: "0" });
+  Object.assign(world.server.channel(GROUP), { members: [ANN, BOB, CAT], rosters: [roster] });
+  expect(await cat.reads(await ann.send(GROUP))).toBe(true);
 });
 
 test("a device takes no invalid identity, and few that have no card", async () => {
   const { ann, spoil, recover } = await robbedCouple();
-  await spoil("keyring", keyringText(["AGE-SECRET-KEY-1BROKEN"]));
+  await spoil("keyring", keyringText(["AGE-SECRET-KEY-1BROKEN", await generateHybridIdentity()]));
   expect(ann.state.identities).toHaveLength(1);
   for (let round = 0; round < 2; round += 1) {
-    await spoil("keyring", keyringText(await Promise.all(Array.from({ length: 20 }, generateX25519Identity))));
+    await spoil("keyring", await junkKeyring());
     expect(ann.state.identities).toHaveLength(11);
   }
   await recover();

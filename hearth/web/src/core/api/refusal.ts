@@ -25,5 +25,5 @@ export class Refusal extends Error {
 /** Return the message of anything that was thrown. */
 export const reasonOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
-/** Return whether a change of credentials has surely had no effect. A 401 may answer the automatic retry of one that has succeeded. */
+/** Return whether a change of credentials definitely had no effect. A 401 may answer the automatic retry of one that has succeeded. */
 export const isFinalRefusal = (error: unknown): boolean => error instanceof Refusal && !error.passing && error.status !== 401;

@@ -4,7 +4,7 @@ import type { Id } from "../api/types.ts";
 import { acceptCard, includesContacts, isSameCard, judgeCard, mergeContacts, NO_CONTACTS, union } from "./contacts.ts";
 import { cardHash, deriveIdentity, deriveKeys, generateDmKey, type OwnKeys, parseDmKey } from "./dmKey.ts";
 import { lockText, unlockText } from "./envelope.ts";
-import { fitsInFile, inheritContacts, keyringText, readContacts, readKeyring, selectIdentities } from "./keyFiles.ts";
+import { fitsInFile, keyringText, readContacts, readKeyring, selectIdentities } from "./keyFiles.ts";
 import { hashBytes, sign } from "./signed.ts";
 import { type Call, type Card, type KeyState, type KeyStatus, type KeyStore, retryConflicts } from "./types.ts";
 
@@ -71,10 +71,15 @@ export class Account {
       this.#acceptOwnCard(own);
       const { identities, contacts } = this.store.read();
       // A file that can't be opened is never overwritten, in case the fault is this device's.
-      if (remote.identities && identities.some((identity) => !remote.identities?.includes(identity))) {
+      // One without room stays too, or two devices would replace each other's versions forever.
+      if (remote.identities && (await selectIdentities(identities, remote.identities, stored.cards)).length) {
         await this.saveFile("keyring", await lockText(keyringText(identities), own.dmKey), stored);
       }
-      if (remote.contacts && !includesContacts(remote.contacts, contacts) && fitsInFile(contacts)) {
+      if (
+        remote.contacts &&
+        !includesContacts(remote.contacts, contacts) &&
+        fitsInFile(mergeContacts(remote.contacts, contacts))
+      ) {
         await this.saveFile("contacts", await lockText(JSON.stringify(contacts), own.dmKey), stored);
       }
       return "ready";
@@ -149,7 +154,9 @@ export class Account {
   async #publish({ dmKey, card, identity }: OwnKeys, previous: string | null, password: string): Promise<void> {
     const state = this.store.read();
     const keyring = await lockText(keyringText(union(state.identities, [identity])), dmKey);
-    const contacts = await lockText(JSON.stringify(acceptCard(inheritContacts(state.contacts), card, this.now())), dmKey);
+    const accepted = acceptCard(state.contacts, card, this.now());
+    // Contacts that somebody has filled stay on this device, and don't block the new key.
+    const contacts = await lockText(JSON.stringify(fitsInFile(accepted) ? accepted : NO_CONTACTS), dmKey);
     const body = { key: card.key, recipient: card.recipient, previous, keyring, contacts, password };
     this.stored = await this.call<StoredKeys>("POST", PATH, body);
   }
@@ -164,8 +171,7 @@ export class Account {
     this.remember({ identities: [keys.identity] });
     const isNewer = own && (verdict(own.card) === "stale" || position(keys.card) > position(own.card));
     if (!own || (isNewer && verdict(keys.card) !== "stale")) {
-      const { contacts } = this.store.read();
-      this.#update({ dmKey: keys.dmKey, isSaved: false, contacts: own ? inheritContacts(contacts) : contacts });
+      this.#update({ dmKey: keys.dmKey, isSaved: false });
       this.#acceptOwnCard(keys);
     }
     if (this.store.read().pendingKey === keys.dmKey) this.#update({ pendingKey: undefined });
@@ -182,10 +188,7 @@ export class Account {
     // Both files have the same passphrase, so the server could swap them.
     const remote = { identities: readKeyring(keyring ?? ""), contacts: readContacts(contacts ?? "") };
     this.remember({ identities: await selectIdentities(remote.identities ?? [], this.store.read().identities, stored.cards) });
-
-    const isCurrent = isSameCard(stored.cards.at(-1), card);
-    const offered = remote.contacts ?? NO_CONTACTS;
-    const merged = mergeContacts(this.store.read().contacts, isCurrent ? offered : inheritContacts(offered));
+    const merged = mergeContacts(this.store.read().contacts, remote.contacts ?? {});
     // One version after another could fill the browser's storage.
     if (fitsInFile(merged)) this.#update({ contacts: merged });
     return remote;

@@ -10,6 +10,9 @@ export function isSameCard(a: Card | null | undefined, b: Card): boolean {
   return a?.user === b.user && a.key === b.key && a.recipient === b.recipient;
 }
 
+/** Drop the other fields of somebody's copy of a card. One with `retiredAt` would retire the real card. */
+export const bareCard = ({ user, key, recipient }: Card): Card => ({ user, key, recipient });
+
 export const union = (a: string[], b: string[]): string[] => [...new Set([...a, ...b])].toSorted();
 
 function mergeRecords<T>(a: Record<Id, T>, b: Record<Id, T>, merge: (a: T, b: T) => T): Record<Id, T> {
@@ -70,13 +73,13 @@ export function acceptCard(contacts: Contacts, card: Card, now: number): Contact
   if (judgeCard(contacts, card) === "stale") return contacts;
   const others = contacts.cards[card.user]?.filter((other) => !isSameCard(other, card)) ?? [];
   const retired = others.map((other) => ({ ...other, retiredAt: now }));
-  return mergeContacts(contacts, { cards: { [card.user]: [...retired, card] } });
+  return mergeContacts(contacts, { cards: { [card.user]: [...retired, bareCard(card)] } });
 }
 
 /** Accept the cards of people who have none yet. */
 export function trustFirstCards(contacts: Contacts, cards: Card[]): Contacts {
   const first = cards.filter((card) => !contacts.cards[card.user]);
-  return mergeContacts(contacts, { cards: Object.fromEntries(first.map((card) => [card.user, [card]])) });
+  return mergeContacts(contacts, { cards: Object.fromEntries(first.map((card) => [card.user, [bareCard(card)]])) });
 }
 
 /** Return why a message's signing key is doubtful, if it is. */

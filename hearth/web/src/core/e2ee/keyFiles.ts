@@ -11,7 +11,7 @@ const MAX_UNLISTED_IDENTITIES = 10;
 /** The server stores 1 MB. */
 export const MAX_CONTACTS_BYTES = 900_000;
 
-/** Far more arrivals and departures than anybody makes, with room to count on. */
+/** Far more arrivals and departures than anybody makes, with room to keep counting. */
 const MAX_COUNTER = 2 ** 32;
 
 /** The `age` command reads this as an identity file. */
@@ -23,7 +23,7 @@ export function readKeyring(text: string): string[] | undefined {
   return text.match(/^AGE-SECRET-KEY-1\S+/gm) ?? [];
 }
 
-/** Return those of a keyring's identities that a device should add to the ones it has. */
+/** Return the offered identities that a device or a keyring should add to the ones it holds. */
 export async function selectIdentities(offered: string[], held: string[], cards: Card[]): Promise<string[]> {
   const listed: string[] = [];
   const unlisted: string[] = [];
@@ -60,11 +60,6 @@ export function readContacts(text: string): Contacts | undefined {
   }
 }
 
-const sizeOf = (contacts: Contacts) => new TextEncoder().encode(JSON.stringify(contacts)).length;
-
-export const fitsInFile = (contacts: Contacts): boolean => sizeOf(contacts) <= MAX_CONTACTS_BYTES;
-
-/** Return the contacts that pass to another key. Only abuse fills half of a file, and would leave no room for real ones. */
-export function inheritContacts(contacts: Contacts): Contacts {
-  return sizeOf(contacts) <= MAX_CONTACTS_BYTES / 2 ? contacts : NO_CONTACTS;
+export function fitsInFile(contacts: Contacts): boolean {
+  return new TextEncoder().encode(JSON.stringify(contacts)).length <= MAX_CONTACTS_BYTES;
 }

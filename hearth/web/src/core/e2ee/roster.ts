@@ -1,6 +1,15 @@
 // The rules that decide who may read a conversation. The server can remove a reader, but only a member can add one.
 import type { Id } from "../api/types.ts";
-import { acceptedCard, addMembers, beginConversation, dropMember, isMember, isSameCard, judgeCard } from "./contacts.ts";
+import {
+  acceptedCard,
+  addMembers,
+  bareCard,
+  beginConversation,
+  dropMember,
+  isMember,
+  isSameCard,
+  judgeCard,
+} from "./contacts.ts";
 import { hashSigned, isId, sign, type Signer, verify } from "./signed.ts";
 import type { Card, Contacts, Question, Review, Roster } from "./types.ts";
 
@@ -25,7 +34,7 @@ export function signRoster(
   fields: Pick<Roster, "previous" | "members" | "added" | "start">,
   at = 0,
 ): string {
-  const members = fields.members.map(({ user, key, recipient }) => ({ user, key, recipient }));
+  const members = fields.members.map(bareCard);
   members.sort((a, b) => (a.user < b.user ? -1 : 1));
   return sign(signer, ROSTER, channel, { ...fields, members, at });
 }

@@ -23,7 +23,7 @@ import { SetUpDialog } from "./SetUp.tsx";
 
 interface Props {
   channelId: Id;
-  /** Whether this answers somebody's request, so that it needs none of its own. */
+  /** Whether this answers somebody's request, so no request is sent. */
   isAnswer?: boolean;
   onClose: () => void;
 }

@@ -13,7 +13,7 @@ import { type KeyDialogKind, openKeyDialog, replacingDialog } from "./keyDialog.
 
 /** The banner returns with the next page load, or for another key or status. */
 const [dismissed, setDismissed] = createSignal("");
-const subject = () => `${keyStatus()} ${keyState().dmKey}`;
+const subject = () => `${keyStatus()} ${keyState().dmKey} ${keyState().exposedCard}`;
 
 const isExposed = () => Boolean(me().dm_card) && keyState().exposedCard === me().dm_card && !securing();
 

@@ -11,5 +11,5 @@ export const keyDialog = () => draft() as KeyDialogKind | "";
 export const openKeyDialog = (kind: KeyDialogKind): void => draft.set(kind);
 export const closeKeyDialog = (): void => draft.clear();
 
-/** Without the current key, a new one can't keep its messages. */
+/** A device that lacks the current key can only start over. */
 export const replacingDialog = (): KeyDialogKind => (hasCurrentKey() ? "replace" : "startOver");

@@ -41,7 +41,7 @@ export interface Search {
   /** The state of a search on the device, and the oldest message that it has read. */
   scan?: "running" | "paused" | "complete";
   oldestId?: Id;
-  /** Whether that search has passed messages that it couldn't open. */
+  /** Whether that search has skipped messages that it couldn't open. */
   hasSkipped?: boolean;
 }
 
