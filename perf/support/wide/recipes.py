@@ -11,7 +11,7 @@ from hearth.core.messages.pages import MAX_PAGE_VERSIONS
 from perf.support.year_dataset import vocabulary
 from tests.demo.content import TECHNICAL
 from tests.support.actions.conversations import encrypt, sign_roster
-from tests.support.e2ee import base64
+from tests.support.e2ee import Keys, base64
 from tests.support.growth.recipes import GROWTH_RECIPES
 from tests.support.sweeps.recipes import (
     IN_VOICE,
@@ -74,9 +74,10 @@ async def many_pages(tenant: Tenant) -> int:
 async def many_key_files(tenant: Tenant) -> int:
     """Replace the user's card until the retired ones have as many bytes as they may."""
     contacts = {"contacts": base64(bytes(MAX_CONTACTS_BYTES - 1000))}
+    keys = await publish_own_card(tenant)
     for _ in range(MAX_RETIRED_BYTES // MAX_CONTACTS_BYTES + 1):
-        body = await tenant.recipes["next_card"](tenant)
-        await tenant.call("publish_dm_card", body | PROOF | contacts)
+        previous, keys = keys, Keys(keys.user)
+        await tenant.call("publish_dm_card", keys.card_body(previous) | PROOF | contacts)
     return await tenant.id("user")
 
 

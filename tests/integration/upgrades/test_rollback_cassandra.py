@@ -140,11 +140,13 @@ def kill_everywhere(data: Path, prefix: tuple[str, ...], env: dict[str, str]) ->
 
     A run that continues has fewer steps, so the count begins again with the decision.
     """
-    step, late = 1, 0
+    step, late, decided = 1, 0, "upgrades/rolled-back-*"
     while (data / "upgrades/snapshot").exists() or (data / "upgrades/rollback").exists():
-        done = run(data, prefix, env | kill_at(step, data))
+        # The long strides before the decision could pass all the steps after it.
+        stop = {} if late else {crash_injection.MARKER_VARIABLE: decided}
+        done = run(data, prefix, env | kill_at(step, data) | stop)
         assert done.returncode in (0, -signal.SIGKILL), done.stderr
-        if any(data.glob("upgrades/rolled-back-*")):
+        if any(data.glob(decided)):
             step, late = step + size(3, 1) if late else 1, late + 1
         else:
             step += size(15, 5)
