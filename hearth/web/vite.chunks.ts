@@ -18,6 +18,8 @@ const STAGES: Record<string, Record<string, RegExp[]>> = {
       /^parts\/messages\/(Cards|embeds|gifs|markup\/highlight|media\/(FilePreview|VoiceMessage)|polls\/(Poll|Result))/,
       /^parts\/threads\/(Joined|Members|ThreadBar|ThreadPanel|UnderMessage)/,
       /\/(MemberList|GroupMembers|Voices|EventsEntry|Undelivered|AudienceBanners|RetentionBanner|Friends|offline)\./,
+      // Its cryptography is in a worker, so encrypted messages don't wait for the `e2ee` area.
+      /^actions\/e2ee\/opening\./,
     ],
   },
   everyday: {

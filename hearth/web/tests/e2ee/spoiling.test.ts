@@ -17,8 +17,12 @@ async function robbedCouple() {
   const first = await bob.send(DM);
   const thief = world.linked(ann);
 
-  async function spoil(name: string, text: string) {
+  async function write(name: string, text: string) {
     await thief.account.saveFile(name, await lockText(text, thief.state.dmKey ?? ""), world.server.keysOf(ANN));
+  }
+
+  async function spoil(name: string, text: string) {
+    await write(name, text);
     await ann.account.sync();
   }
 
@@ -31,7 +35,7 @@ async function robbedCouple() {
     expect(await bob.reads(await fresh.send(DM))).toBe(true);
     return fresh;
   }
-  return { world, ann, bob, thief, spoil, recover };
+  return { world, ann, bob, write, spoil, recover };
 }
 
 const junkKeyring = async () => keyringText(await Promise.all(Array.from({ length: 20 }, generateX25519Identity)));
@@ -80,11 +84,11 @@ test("a device whose contacts have outgrown the file replaces its key, and still
 });
 
 test.for(["keyring", "contacts"])("two devices that are full of different junk don't keep rewriting the %s", async (name) => {
-  const { world, ann, thief, spoil } = await robbedCouple();
+  const { world, ann, write, spoil } = await robbedCouple();
   const phone = world.linked(ann);
   const junk = async (user: string) => (name === "keyring" ? junkKeyring() : filler(user, MAX_CONTACTS_BYTES * 0.6));
   await spoil(name, await junk("7"));
-  await thief.account.saveFile(name, await lockText(await junk("8"), thief.state.dmKey ?? ""), world.server.keysOf(ANN));
+  await write(name, await junk("8"));
   await phone.account.sync();
 
   const settled = copy(world.server.keysOf(ANN));
@@ -93,9 +97,10 @@ test.for(["keyring", "contacts"])("two devices that are full of different junk d
 });
 
 test("a device that is full of junk still takes a later key's identity", async () => {
-  const { world, ann, bob, spoil } = await robbedCouple();
+  const { world, ann, bob, write, spoil } = await robbedCouple();
   const phone = world.linked(ann);
   await spoil("keyring", await junkKeyring());
+  await write("keyring", await junkKeyring());
   await phone.createKey();
   await bob.in(DM).accept(await bob.doubts(DM));
   const missed = await bob.send(DM);

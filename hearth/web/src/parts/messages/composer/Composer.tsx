@@ -29,7 +29,7 @@ import { draft, draftConsent, draftOf } from "../../../store/messages/outbox.ts"
 import { endSelection, isSelecting } from "../../../store/messages/selection.ts";
 import { place } from "../../../store/shell/place.ts";
 import { emoticons } from "../../../store/shell/prefs.ts";
-import { whenSettled } from "../../../store/shell/settled.ts";
+import { painted, whenSettled } from "../../../store/shell/settled.ts";
 import { uploadsIn } from "../../../store/messages/uploads.ts";
 import { type Box, boxOf } from "../../../ui/beside.ts";
 import { IconButton } from "../../../ui/Button.tsx";
@@ -298,7 +298,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
         </Suspense>
       </Show>
       <PublicNotice channel={props.channel} />
-      <Show when={encrypted()}>
+      <Show when={encrypted() && painted()}>
         <Suspense>
           <SendingChecks channelId={id} canSend={can()} />
         </Suspense>
