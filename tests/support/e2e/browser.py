@@ -136,9 +136,14 @@ class WebUser:
         # A post's bar asks whether the public archive shows it.
         is_post_page = re.search(r"/archive/\d+/\d+$", message.location["url"]) is not None
         held_back = is_post_page and "status of 404" in message.text
-        harmless = late or early or held_back or any(item in message.text for item in known)
+        # A conflict is a step of tus, after which the page asks for the offset, unless it has quit.
+        resumes = "/upload/" in message.location["url"] and "status of 409" in message.text
+        expected = late or early or held_back or resumes
+        harmless = expected or any(item in message.text for item in known)
         if message.type in ("error", "warning") and not harmless:
-            self.faults.append(message.text)
+            # Tests look for a status in this text, so an ID must not resemble one.
+            source = re.sub(r"\d+", "N", message.location["url"])
+            self.faults.append(f"{message.text} at {source}")
 
     @classmethod
     async def open(
