@@ -200,7 +200,7 @@ def _conditions(operation: Operation) -> str:
 def _security(scope: type[Scope]) -> list[dict[str, list[str]]]:
     bot: dict[str, list[str]] = {"Bot": []}
     user: dict[str, list[str]] = {"Person": []}
-    if issubclass(scope, PublicScope):
+    if issubclass(scope, PublicScope) or scope.token_in_path:
         return [{}]
     if issubclass(scope, BotScope):
         return [bot]
