@@ -63,6 +63,7 @@ _BYTECODE_ONLY = (
     *("async_upnp_client", "defusedxml", "didl_lite", "voluptuous", "zstandard"),
     *("aiosmtplib", "argon2", "feedparser", "frostwork", "pyee", "python_socks", "w3lib"),
     *("icalendar", "markdown_it", "mdurl", "msgspec", "typing_extensions.py"),
+    *("hearth/actions", "hearth/store"),  # Other parts of Hearth read their own source.
 )
 """Large packages that keep only bytecode, as Python's library does. Their licenses allow it."""
 
@@ -155,11 +156,11 @@ def _compile_bytecode(build: Build) -> None:
 
 
 def _remove_sources(tree: Path) -> None:
-    """Save 20 MB. Tracebacks still name file and line."""
+    """Save 25 MB. Tracebacks still name file and line."""
     packages = tree / SITE_PACKAGES
     for source in [*(tree / STDLIB_DIR).rglob("*.py")]:
         of_python = not source.is_relative_to(packages)
-        if of_python or source.relative_to(packages).parts[0] in _BYTECODE_ONLY:
+        if of_python or any(source.is_relative_to(packages / name) for name in _BYTECODE_ONLY):
             bytecode = source.parent / "__pycache__" / f"{source.stem}.{_TAG}.pyc"
             bytecode.rename(source.with_suffix(".pyc"))
             source.unlink()
