@@ -4,6 +4,7 @@ The seed fixes the choices, but background jobs can make two runs differ. The re
 """
 
 import random
+import re
 from functools import partial
 
 import pytest
@@ -35,7 +36,8 @@ async def open_panel(page: Page, name: str) -> None:
     """Open a side panel, if the channel has it. The member list shows unless another is open."""
     is_tab = name in ("Mentions", "Unread", "Saved")
     title = "Inbox" if is_tab else name
-    button = page.get_by_role("main").get_by_role("button", name=title, exact=True)
+    label = re.compile("^Inbox") if is_tab else title  # It can end with a count.
+    button = page.get_by_role("main").get_by_role("button", name=label, exact=True)
     panel = page.get_by_role("complementary", name=title)
     if await button.count() and not await panel.count():
         await button.click()

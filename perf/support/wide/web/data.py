@@ -106,6 +106,8 @@ class Filler:
             self.ids["dm"] = dm
         recipients = [str(friend.id) for friend in self.members[:3]]
         self.ids["group"] = await self.create("/users/@me/channels", {"recipients": recipients})
+        # A long title would move the header's commands into its menu.
+        await self.call("PATCH", f"/channels/{self.ids['group']}", {"name": "Trip"})
         for member in self.members[-USUAL["bans"] * self.size :]:
             await self.call("PUT", f"{self.guild}/bans/{member.id}", {})
 
