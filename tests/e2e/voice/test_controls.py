@@ -62,6 +62,7 @@ NOT_PRESSED = {
     "Stream volume|Resolution.*|Frame rate.*": "test_call_view.py",
     "Audio source.*": "streamAudio.test.ts",
     "Soundboard": "plays files, outside the call's media",
+    "Invite people": "test_guests.py",
     "Enable audio": "appears only under an autoplay policy",
     r".*\. (Focus|Show grid)|Fake Audio .*": "one tile or device stands for all",
 }
