@@ -1,7 +1,7 @@
 // @vitest-environment happy-dom
 // One banner at a time, and offers that stay where they appeared.
 import { cleanup, fireEvent, render, screen } from "@solidjs/testing-library";
-import { createSignal, For } from "solid-js";
+import { createSignal, For, Show } from "solid-js";
 import { afterEach, expect, test } from "vitest";
 import { parsePlace } from "../src/core/guilds/channels/route.ts";
 import { type BannerKind, Banners, BannerSlot } from "../src/parts/shell/Banners.tsx";
@@ -48,6 +48,24 @@ test("the most urgent banner shows, and the next one follows it", () => {
   expect(visible()).toBe("offer");
   setKinds(["note"]);
   expect([visible(), screen.queryByRole("button")]).toEqual(["note", null]);
+});
+
+test("a banner goes away, although its kind depends on the value that has ended it", () => {
+  const [news, setNews] = createSignal<{ kind: BannerKind } | undefined>({ kind: "task" });
+  render(() => (
+    <Banners>
+      <Show when={news()}>
+        {(shown) => (
+          <BannerSlot kind={shown().kind}>
+            <p role="note">News</p>
+          </BannerSlot>
+        )}
+      </Show>
+    </Banners>
+  ));
+  expect(visible()).toBe("News");
+  setNews();
+  expect(visible()).toBe("");
 });
 
 test("the button leads through all but offers, until something more urgent arrives", () => {

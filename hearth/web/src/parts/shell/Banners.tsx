@@ -33,7 +33,7 @@ const KINDS = [
 export type BannerKind = (typeof KINDS)[number];
 
 interface Slot {
-  kind: BannerKind;
+  kind: () => BannerKind;
 }
 
 /** Adds a banner to the queue, and returns whether it's the visible one. */
@@ -43,9 +43,9 @@ export function Banners(props: { children: JSX.Element }): JSX.Element {
   const [slots, setSlots] = createSignal<Slot[]>([]);
   const [selected, setSelected] = createSignal<Slot>();
   const queue = createMemo(() =>
-    KINDS.flatMap((kind) => slots().filter((slot) => slot.kind === kind))
+    KINDS.flatMap((kind) => slots().filter((slot) => slot.kind() === kind))
       // An offer waits for its turn without drawing attention.
-      .filter((slot, index) => index === 0 || slot.kind !== "offer"),
+      .filter((slot, index) => index === 0 || slot.kind() !== "offer"),
   );
   const first = createMemo(() => queue()[0]);
   const position = () =>
@@ -76,7 +76,9 @@ export function Banners(props: { children: JSX.Element }): JSX.Element {
 }
 
 /** Wrap each banner in this. Its content exists only while it's the visible one. */
-export function BannerSlot(props: Slot & { children: JSX.Element }): JSX.Element {
-  const isVisible = useContext(Enqueue)(props);
+export function BannerSlot(props: { kind: BannerKind; children: JSX.Element }): JSX.Element {
+  // The queue outlives this banner, and must not evaluate a prop whose `Show` has just ended.
+  const kind = createMemo(() => props.kind);
+  const isVisible = useContext(Enqueue)({ kind });
   return <Show when={isVisible()}>{props.children}</Show>;
 }
