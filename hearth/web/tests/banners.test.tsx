@@ -1,7 +1,7 @@
 // @vitest-environment happy-dom
 // One banner at a time, and offers that stay where they appeared.
 import { cleanup, fireEvent, render, screen } from "@solidjs/testing-library";
-import { createSignal, For, Show } from "solid-js";
+import { batch, createSignal, For, Show } from "solid-js";
 import { afterEach, expect, test } from "vitest";
 import { parsePlace } from "../src/core/guilds/channels/route.ts";
 import { type BannerKind, Banners, BannerSlot } from "../src/parts/shell/Banners.tsx";
@@ -52,8 +52,10 @@ test("the most urgent banner shows, and the next one follows it", () => {
 
 test("a banner goes away, although its kind depends on the value that has ended it", () => {
   const [news, setNews] = createSignal<{ kind: BannerKind } | undefined>({ kind: "task" });
+  const [otherKind, setOtherKind] = createSignal<BannerKind>("note");
   render(() => (
     <Banners>
+      <BannerSlot kind={otherKind()}>{null}</BannerSlot>
       <Show when={news()}>
         {(shown) => (
           <BannerSlot kind={shown().kind}>
@@ -64,7 +66,8 @@ test("a banner goes away, although its kind depends on the value that has ended 
     </Banners>
   ));
   expect(visible()).toBe("News");
-  setNews();
+  // The queue then runs ahead of the `Show`.
+  batch(() => [setOtherKind("offer"), setNews()]);
   expect(visible()).toBe("");
 });
 
