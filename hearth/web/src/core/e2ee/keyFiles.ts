@@ -1,6 +1,5 @@
 // The texts of an account's keyring and contacts. A thief of the DM key can write them too, and must not be able to block a new key.
 import { identityToRecipient } from "age-encryption";
-import { NO_CONTACTS } from "./contacts.ts";
 import { isCard } from "./roster.ts";
 import { isId } from "./signed.ts";
 import type { Card, Contacts, KnownCard, KnownConversation } from "./types.ts";
