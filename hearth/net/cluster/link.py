@@ -101,6 +101,8 @@ class LeaderLink:
     ) -> None:
         if kind is FrameKind.METRICS:
             connection.send(FrameKind.ANSWER, self._metrics().encode(), number)
+        elif kind is FrameKind.HOLD and self._tasks.is_closed:
+            connection.abort()  # This process is stopping too, so the leader needn't wait for it.
         elif kind is FrameKind.HOLD:
             self._is_stopping = True
             self._tasks.start(self._confirm_idle(connection, number), name="hold")
